@@ -40,6 +40,7 @@ const TIERS: readonly Tier[] = [
   },
   { name: 'matrix', timeoutMs: 120 * SECOND, group: 5, parallel: false },
   { name: 'soak', timeoutMs: 120 * SECOND, group: 5, parallel: false },
+  { name: 'programs', timeoutMs: 600 * SECOND, group: 4, parallel: false },
   { name: 'audit', timeoutMs: 600 * SECOND, group: 4, parallel: false },
 ];
 
@@ -47,7 +48,7 @@ const TIERS: readonly Tier[] = [
  * These run only when the command line names them: most take minutes and tell what they found, and `deploy` needs a
  * Docker Engine. Vitest cannot exclude several projects.
  */
-const ASKED_FOR = ['matrix', 'soak', 'audit', 'deploy'];
+const ASKED_FOR = ['matrix', 'soak', 'audit', 'deploy', 'programs'];
 
 function isWanted({ name }: Tier): boolean {
   return !ASKED_FOR.includes(name) || process.argv.slice(2).some((argument) => argument.includes(name));

@@ -1,36 +1,21 @@
 /** etcd from Debian's package, with its default settings. A Go program with etcd's own client generates the load. */
-import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 
+import { buildGoProgram } from '../../support/go-programs.mjs';
 import { waitFor } from '../../support/wait-for.mjs';
 import { PeerCluster } from './peer-cluster.mjs';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
-/** Debian's folder for the sources of Go packages. */
-const DEBIAN_GOPATH = '/usr/share/gocode';
 const READY_MS = 30_000;
 
 /** @type {string | null} */
 let built = null;
 
-/**
- * Compiled once per run. Go caches the result, so only the first run takes long. @returns {Promise<readonly string[]>}
- */
+/** Compiled once per run. @returns {Promise<readonly string[]>} */
 export async function etcdGenerator() {
-  if (built !== null) return [built];
-  const folder = mkdtempSync(path.join(tmpdir(), 'quorate-bench-go-'));
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  const binary = path.join(folder, 'etcd-load');
-  process.stderr.write('building the load generator for etcd (minutes the first time)\n');
-  await promisify(execFile)('go', ['build', '-o', binary, SOURCE], {
-    env: { ...process.env, GO111MODULE: 'off', GOPATH: DEBIAN_GOPATH, GOFLAGS: '' },
-  });
-  built = binary;
-  return [binary];
+  if (built === null) process.stderr.write('building the load generator for etcd (minutes the first time)\n');
+  built ??= await buildGoProgram(SOURCE);
+  return [built];
 }
 
 /** @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */

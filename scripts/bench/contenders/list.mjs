@@ -27,6 +27,7 @@
  * @typedef {{ file: string, package: string }} Requirement a command or file, and the Debian package that brings it
  */
 import path from 'node:path';
+import { GO } from '../../support/go-programs.mjs';
 import { etcdGenerator, startEtcd } from './etcd.mjs';
 import { startCopies, startEcho, startLevel } from './floors.mjs';
 import { startNats } from './nats.mjs';
@@ -34,11 +35,6 @@ import { startQuorate } from './quorate.mjs';
 import { startRedis } from './redis.mjs';
 import { startZookeeper } from './zookeeper.mjs';
 
-/** Compiles the load generator with etcd's own client. */
-const GO = [
-  { file: '/usr/bin/go', package: 'golang-go' },
-  { file: '/usr/share/gocode/src/go.etcd.io/etcd/clientv3', package: 'golang-etcd-server-dev' },
-];
 const RULES = path.join(import.meta.dirname, 'access-rules');
 
 /** @type {Readonly<Record<string, Contender>>} */

@@ -1,0 +1,30 @@
+/** Go programs that use etcd's own client, as Debian packages it. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { promisify } from 'node:util';
+
+/** Debian's folder for the sources of Go packages. */
+const DEBIAN_GOPATH = '/usr/share/gocode';
+
+/** The Debian packages that `buildGoProgram` needs, each with a file that shows that it is installed. */
+export const GO = [
+  { file: '/usr/bin/go', package: 'golang-go' },
+  { file: `${DEBIAN_GOPATH}/src/go.etcd.io/etcd/clientv3`, package: 'golang-etcd-server-dev' },
+];
+
+/**
+ * Returns the path of the compiled program, which is deleted when this process ends. The first build on a machine takes
+ * minutes; Go caches the result.
+ * @param {string} source
+ */
+export async function buildGoProgram(source) {
+  const folder = mkdtempSync(path.join(tmpdir(), 'quorate-go-'));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  const binary = path.join(folder, path.basename(source, '.go'));
+  await promisify(execFile)('go', ['build', '-o', binary, source], {
+    env: { ...process.env, GO111MODULE: 'off', GOPATH: DEBIAN_GOPATH, GOFLAGS: '' },
+  });
+  return binary;
+}
