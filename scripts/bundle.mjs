@@ -16,6 +16,21 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const { dependencies } = JSON.parse(await readFile(path.join(root, 'package.json'), 'utf8'));
 const OUT = 'dist/bin';
 
+// `quorate/server` is not bundled, so the one module that imports protobufjs gets a copy of it.
+const protobuf = await build({
+  absWorkingDir: root,
+  entryPoints: ['src/etcd/protobuf/wire.ts'],
+  outfile: 'dist/etcd/protobuf/wire.js',
+  bundle: true,
+  format: 'esm',
+  platform: 'node',
+  target: 'node20',
+  sourcemap: true,
+  sourcesContent: false,
+  metafile: true,
+  logLevel: 'warning',
+});
+
 const { metafile } = await build({
   absWorkingDir: root,
   entryPoints: { quorate: 'dist/cli/main.js' },
@@ -95,7 +110,7 @@ for (const entry of ['client', 'client/msgpack', 'server', 'sim'])
  * Their licenses require that the text comes with the code. The name and version of each is a line of its own, by which
  * list-of-packages.mjs finds them.
  */
-const bundled = [metafile, page.metafile]
+const bundled = [metafile, page.metafile, protobuf.metafile]
   .flatMap(({ inputs }) => Object.keys(inputs))
   .flatMap((name) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(name) ?? []);
 const licenses = [...new Set(bundled)].toSorted().map(async (folder) => {

@@ -11,11 +11,14 @@ import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import type { Call } from './contract/call.ts';
 import { refuseJson, serveJson } from './gateway/server.ts';
+import { withoutScheme } from './grpc/authority.ts';
+import { PacedSocket } from './grpc/paced-socket.ts';
 import { refuse, serveGrpc, timeoutIn } from './grpc/server.ts';
 import { etcdError } from './contract/status.ts';
 import { Links } from './link/links.ts';
+import { Turns } from './link/turns.ts';
 import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
-import type { Admit, EtcdNode, Sender } from './contract/node.ts';
+import type { Admit, EtcdNode, Sender, TurnClock } from './contract/node.ts';
 
 /** etcd answers a write by then, too: 5 s and two election timeouts. */
 const TIMEOUT_MS_MAX = 7_000;
@@ -34,11 +37,14 @@ export class EtcdAdapter {
   readonly #node: EtcdNode;
   readonly #requestBytesMax: number;
   readonly #server: Http2Server;
-  readonly #links = new Links();
+  readonly #turns: Turns;
+  readonly #links: Links;
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
 
-  constructor(node: EtcdNode, requestBytesMax: number) {
+  constructor(node: EtcdNode, clock: TurnClock, requestBytesMax: number) {
     this.#node = node;
+    this.#turns = new Turns(clock);
+    this.#links = new Links(this.#turns);
     this.#requestBytesMax = requestBytesMax;
     this.#server = createServer({
       settings: { initialWindowSize: WINDOW_BYTES, maxConcurrentStreams: STREAMS_MAX },
@@ -51,6 +57,7 @@ export class EtcdAdapter {
   serve(socket: Socket, admit: Admit): void {
     // A client that was switched off does not close its connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    socket.setNoDelay(true);
     this.#server.once('session', (session) => {
       this.#sessions.set(socket, session);
       session.setLocalWindowSize(WINDOW_BYTES);
@@ -60,7 +67,9 @@ export class EtcdAdapter {
       });
     });
     socket.once('close', () => this.#sessions.delete(socket));
-    this.#server.emit('connection', socket);
+    // Callers are named in the headers of calls, so connections are read in turns by their address.
+    const address = `address:${socket.remoteAddress}`;
+    this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(address)));
   }
 
   /** Answers a request to the JSON gateway. */
@@ -76,6 +85,7 @@ export class EtcdAdapter {
   #answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket, admit: Admit): void {
     // The client has gone, or has cancelled the call.
     stream.on('error', () => {});
+    headers[':authority'] &&= withoutScheme(headers[':authority']);
     const sender = admit(headers);
     if ('code' in sender) return refuse(stream, sender);
     const call = this.#call(stream, socket, sender, headers);

@@ -9,8 +9,8 @@ import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { quorate } from '../cli/cli-process.ts';
-import { type Cluster, type LocalNode, startCluster } from '../support/cluster.ts';
-import { endpointsFor, requirePrograms, RunningEtcdctl } from './support/etcdctl.ts';
+import { type LocalNode, startCluster } from '../support/cluster.ts';
+import { requirePrograms, RunningEtcdctl } from './support/etcdctl.ts';
 
 /** The groups of commands that the tests below run. */
 const TESTED = [
@@ -57,11 +57,8 @@ async function etcdctl(
   const files = { cacert: 'ca.crt', cert: 'tls.crt', key: 'tls.key' };
   const tls =
     keys === null ? [] : Object.entries(files).map(([flag, file]) => `--${flag}=${path.join(keys, file)}`);
-  // Without `https`, etcdctl does not use the certificates.
-  const endpoints =
-    keys === null
-      ? endpointsFor(nodes)
-      : `--endpoints=${nodes.map(({ client }) => `https://${client}`).join()}`;
+  const scheme = keys === null ? 'http' : 'https';
+  const endpoints = `--endpoints=${nodes.map(({ client }) => `${scheme}://${client}`).join()}`;
   const child = spawn('etcdctl', [endpoints, ...tls, ...args], {
     env: { ...process.env, ETCDCTL_API: '3' },
   });
@@ -88,8 +85,8 @@ async function all(
   return printed;
 }
 
-async function numberOf(cluster: Cluster, { id }: LocalNode): Promise<string> {
-  const [list = ''] = await all(cluster, 'member list');
+async function numberOf(target: Parameters<typeof etcdctl>[0], { id }: LocalNode): Promise<string> {
+  const [list = ''] = await all(target, 'member list');
   const line = list.split('\n').find((each) => each.includes(`, ${id},`)) ?? '';
   return line.split(',')[0] ?? '';
 }
@@ -173,30 +170,31 @@ test('members are listed, added and removed', async () => {
   });
 });
 
-test('the state of nodes is shown, saved and checked, and another one leads', async () => {
-  await using cluster = await startCluster();
-  await all(cluster, 'put a 1');
+test.each([{ tls: false }, { tls: true }])('status, backups and a new leader, TLS: $tls', async ({ tls }) => {
+  await using cluster = await startCluster({ tls });
+  const target = { nodes: cluster.nodes, keys: cluster.local.clientKeys };
+  await all(target, 'put a 1');
   const [health = '', status = '', hashes = ''] = await all(
-    cluster,
+    target,
     'endpoint health',
-    'endpoint status --write-out=json',
+    'endpoint status --cluster --write-out=json',
     'endpoint hashkv --write-out=json',
   );
   expect(health.match(/is healthy/gu)).toHaveLength(3);
   expect(JSON.parse(status)).toHaveLength(3);
   const values = JSON.parse(hashes).map((each: { HashKV: { hash: number } }) => each.HashKV.hash);
   expect(new Set(values).size).toBe(1);
-  expect(await all(cluster, 'alarm list', 'alarm disarm')).toEqual(['', '']);
-  await all(cluster, 'defrag');
+  expect(await all(target, 'alarm list', 'alarm disarm')).toEqual(['', '']);
+  await all(target, 'defrag');
   const [next] = await cluster.followers();
   if (next === undefined) throw new Error('no follower');
-  await all(cluster, `move-leader ${await numberOf(cluster, next)}`);
+  await all(target, `move-leader ${await numberOf(target, next)}`);
   expect(await cluster.leader()).toBe(next);
 
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-etcd-'));
   try {
     const file = path.join(folder, 'saved.snapshot');
-    await all({ nodes: [next] }, `snapshot save ${file}`);
+    await all({ ...target, nodes: [next] }, `snapshot save ${file}`);
     expect(await quorate(['snapshot', 'verify', file])).toMatchObject({ code: 0 });
   } finally {
     await rm(folder, { recursive: true });

@@ -1,5 +1,5 @@
 /** `KV.Put`, `KV.DeleteRange` and `KV.Compact`. */
-import type { Operation, Reply } from '../../kv/contract/operation.ts';
+import type { KvRecord, Operation, Reply } from '../../kv/contract/operation.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
 import { encodeOperation } from '../../wire/operation-codec.ts';
@@ -9,11 +9,13 @@ import type {
   CompactionResponse,
   DeleteRangeRequest,
   DeleteRangeResponse,
+  KeyValue,
   PutRequest,
   PutResponse,
 } from '../schema/kv.ts';
 import { type EtcdError, etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
+import { inSlices } from './long-lists.ts';
 import { keyValue, rangeOrNothing } from './ranges.ts';
 import { Snapshot } from './snapshot.ts';
 import { hasType } from './has-type.ts';
@@ -82,7 +84,18 @@ export async function deleteRange(
     },
     call,
   );
-  return { header: headerOf(call, reply), deleted: reply.deleted, prev_kvs: reply.previous.map(keyValue) };
+  return {
+    header: headerOf(call, reply),
+    deleted: reply.deleted,
+    prev_kvs: await keyValues(reply.previous, call),
+  };
+}
+
+export async function keyValues(
+  records: readonly KvRecord[],
+  call: Call,
+): Promise<readonly Draft<KeyValue>[]> {
+  return await inSlices(records, (slice) => slice.map(keyValue), call);
 }
 
 export async function compact(

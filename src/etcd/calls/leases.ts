@@ -8,6 +8,7 @@ import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
 import { Failure } from './failure.ts';
 import { execute } from './kv.ts';
+import { sortedInSteps } from './long-lists.ts';
 import { hasType } from './has-type.ts';
 
 /** etcd raises shorter times silently to this many seconds. */
@@ -89,7 +90,7 @@ export async function timeToLive(
   };
 }
 
-/** The one that ends next is the first. */
+/** Returns all leases, beginning with the one that ends next. */
 export async function list(
   _: unknown,
   call: Call,
@@ -105,7 +106,7 @@ export async function list(
     leases.push(...result.leases);
     after = result.leases.at(-1)?.id ?? null;
     if (result.more && after !== null) continue;
-    const inOrder = leases.toSorted((one, other) => one.remainingMs - other.remainingMs);
+    const inOrder = await sortedInSteps(leases, (one, other) => one.remainingMs - other.remainingMs, call);
     return { header: headerOf(call, answer), leases: inOrder.map(({ id }) => ({ ID: id })) };
   }
 }

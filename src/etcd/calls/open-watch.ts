@@ -10,7 +10,7 @@ import type { WatchEvents, WatchNews } from '../link/node-link.ts';
 import type { Call } from '../contract/call.ts';
 import { fromQuorate, GRPC } from '../contract/status.ts';
 import type { Failure } from './failure.ts';
-import { keyValue } from './ranges.ts';
+import { keyValue, RECORD_BYTES } from './ranges.ts';
 
 /** What the node may send before the client has taken it. */
 const WINDOW_BYTES = 512 * 1024;
@@ -48,7 +48,7 @@ export class OpenWatch {
   /** What the client has taken since the last credit. */
   #takenBytes = 0;
   /** The parts of a revision that is not complete. */
-  #parts: WatchEvent[] = [];
+  #parts: Draft<MessageOf<typeof Event>>[] = [];
   #release: (() => void)[] = [];
 
   constructor(id: number, request: WatchCreateRequest, stream: WatchStream) {
@@ -138,19 +138,19 @@ export class OpenWatch {
 
   #changed({ revision, more, events: received, bytes }: WatchEvents): void {
     if (more && !this.#request.fragment) return this.#keepPart(received, bytes);
-    const events = [...this.#parts, ...received];
+    const events = this.#parts.concat(received.map(eventOf));
     this.#forgetParts();
     if (!more) this.#revision = revision;
     this.#eventRevision = revision;
     if (this.#request.filters.length > 1) return this.#taken(bytes);
-    const response = { watch_id: this.id, fragment: more, events: events.map(eventOf) };
+    const response = { watch_id: this.id, fragment: more, events };
     void this.#stream.send(revision, response).then(() => this.#taken(bytes));
   }
 
   /** A response has all events of a revision. So the node must send the rest before the client can take them. */
   #keepPart(events: readonly WatchEvent[], bytes: number): void {
-    for (const event of events) this.#parts.push(event);
-    this.#release.push(this.#stream.call.link.socket.gather(bytes));
+    for (const event of events) this.#parts.push(eventOf(event));
+    this.#release.push(this.#stream.call.link.socket.gather(bytes + RECORD_BYTES * events.length));
     this.#taken(bytes);
   }
 

@@ -3,17 +3,22 @@ import type { KvRecord, RevisionFilter } from '../../kv/contract/operation.ts';
 import type { Draft } from '../protobuf/message.ts';
 import type { RangeRequest, RangeResponse } from '../schema/kv.ts';
 import { type Call, headerOf } from '../contract/call.ts';
+import { inSlices, sortedInSteps } from './long-lists.ts';
 import { keyValue, rangeOf } from './ranges.ts';
 import { Snapshot } from './snapshot.ts';
 
 export async function readRange(request: RangeRequest, call: Call): Promise<Draft<RangeResponse>> {
   const snapshot = new Snapshot(call, { at: request.revision, isSerializable: request.serializable });
-  const response = await rangeIn(snapshot, request);
+  const response = await rangeIn(snapshot, request, call);
   return { ...response, header: headerOf(call, snapshot) };
 }
 
 /** Answers from the snapshot, whatever revision the request asks for. */
-export async function rangeIn(snapshot: Snapshot, request: RangeRequest): Promise<Draft<RangeResponse>> {
+export async function rangeIn(
+  snapshot: Snapshot,
+  request: RangeRequest,
+  call: Call,
+): Promise<Draft<RangeResponse>> {
   const keys = rangeOf(request.key, request.range_end);
   if (keys === null) {
     await snapshot.check();
@@ -21,7 +26,7 @@ export async function rangeIn(snapshot: Snapshot, request: RangeRequest): Promis
   }
   if (keys.end === null) {
     const record = await snapshot.get(keys.start);
-    return select(record === null ? [] : [record], request);
+    return await select(record === null ? [] : [record], request, call);
   }
   if (request.count_only) return { count: await snapshot.count(keys) };
   const isByKey = request.sort_target === 'KEY';
@@ -34,29 +39,32 @@ export async function rangeIn(snapshot: Snapshot, request: RangeRequest): Promis
     filter,
   });
   const isWhole = filter === undefined && records.length < most;
-  return select(records, request, isWhole ? records.length : await snapshot.count(keys));
+  return await select(records, request, call, isWhole ? records.length : await snapshot.count(keys));
 }
 
 /**
  * Returns the response for the records in the range. They are in the order of their keys, which is descending if the
  * request asks for that. `count` is that of the range, whatever the limit and the bounds.
  */
-export function select(
+export async function select(
   records: readonly KvRecord[],
   request: RangeRequest,
+  call: Call,
   count: number = records.length,
-): Draft<RangeResponse> {
+): Promise<Draft<RangeResponse>> {
   if (request.count_only) return { count };
   const limit = request.limit > 0 ? request.limit : Infinity;
   const found = isBounded(request)
-    ? records.filter((record) => isWithinBounds(record, request))
+    ? await inSlices(records, (slice) => slice.filter((record) => isWithinBounds(record, request)), call)
     : cutsFirst(request)
       ? records.slice(0, limit + 1)
       : records;
-  const all = request.sort_target === 'KEY' ? found : sorted(found, request);
-  const kvs = all.slice(0, limit).map(keyValue);
+  const all = request.sort_target === 'KEY' ? found : await sortedInSteps(found, orderOf(request), call);
+  const convert = request.keys_only
+    ? (record: KvRecord) => ({ ...keyValue(record), value: undefined })
+    : keyValue;
   return {
-    kvs: request.keys_only ? kvs.map((each) => ({ ...each, value: undefined })) : kvs,
+    kvs: await inSlices(all.slice(0, limit), (slice) => slice.map(convert), call),
     more: all.length > limit,
     count,
   };
@@ -104,11 +112,10 @@ const COMPARE: Readonly<Record<RangeRequest['sort_target'], (one: KvRecord, othe
   VALUE: (one, other) => Buffer.compare(one.value, other.value),
 };
 
-/** Records with equal values stay in the order of their keys. */
-function sorted(
-  records: readonly KvRecord[],
-  { sort_target: target, sort_order: order }: RangeRequest,
-): readonly KvRecord[] {
+function orderOf({
+  sort_target: target,
+  sort_order: order,
+}: RangeRequest): (one: KvRecord, other: KvRecord) => number {
   const compare = COMPARE[target];
-  return records.toSorted((one, other) => (order === 'DESCEND' ? compare(other, one) : compare(one, other)));
+  return order === 'DESCEND' ? (one, other) => compare(other, one) : compare;
 }

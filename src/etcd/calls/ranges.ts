@@ -4,6 +4,9 @@ import type { Draft } from '../protobuf/message.ts';
 import type { KeyValue } from '../schema/kv.ts';
 import { etcdError } from '../contract/status.ts';
 
+/** The memory that a record or an event takes in the adapter, beside its key and value. */
+export const RECORD_BYTES = 256;
+
 const TO_THE_END: Bytes = new Uint8Array(0);
 
 /**

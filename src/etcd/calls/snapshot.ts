@@ -14,9 +14,12 @@ import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
 import type { Call } from '../contract/call.ts';
 import { EtcdError, GRPC } from '../contract/status.ts';
+import { RECORD_BYTES } from './ranges.ts';
 
 const PRESENT = 0;
 const ONE_PAGE = 0;
+/** The most memory for the records of one range: some 400,000 small ones. */
+const RANGE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface Wanted {
   /** At most this many records. */
@@ -83,7 +86,7 @@ export class Snapshot {
       if (records.length > 0) this.#gathered(bytes);
       for (const record of page) {
         records.push(record);
-        bytes += record.key.length + record.value.length;
+        bytes += RECORD_BYTES + record.key.length + record.value.length;
       }
     }
     return records;
@@ -105,6 +108,11 @@ export class Snapshot {
   #gathered(bytes: number): void {
     const { link, signal } = this.#call;
     if (signal.aborted) throw new EtcdError(GRPC.CANCELLED, 'the client no longer waits');
+    if (bytes > RANGE_BYTES_MAX) {
+      const message =
+        'etcdserver: the records of the range take more than 128 MiB; read it in pages, with a limit';
+      throw new EtcdError(GRPC.OUT_OF_RANGE, message);
+    }
     if (this.#held === null) {
       const held = link.socket.request();
       signal.addEventListener('abort', () => held(0), { once: true });

@@ -22,7 +22,8 @@ import type { Draft } from '../protobuf/message.ts';
 import type * as schema from '../schema/kv.ts';
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
-import { execute, putOperation } from './kv.ts';
+import { execute, keyValues, putOperation } from './kv.ts';
+import { inSlices, sortedInSteps } from './long-lists.ts';
 import { rangeIn, select } from './range.ts';
 import { keyValue, overlap, rangeOf, rangeOrNothing } from './ranges.ts';
 import { Snapshot } from './snapshot.ts';
@@ -39,7 +40,7 @@ export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft
   try {
     return { ...(await answer(call)), header: headerOf(call, { revision: reply.revision, term }) };
   } catch (error) {
-    // The transaction has taken effect.
+    // Reading its ranges has failed, but its writes have taken effect. This error keeps clients from repeating them.
     throw history.hasChanges ? etcdError('timeoutByLeader') : error;
   }
 }
@@ -203,8 +204,10 @@ function answerToOp(
     const { key, range_end: end, prev_kv: wantsPrevious } = op.request_delete_range;
     const { deleted, previous, revision } = resultOf(result, 'delete');
     history.add({ target: rangeOrNothing(key, end), previous }, revision);
-    const prev = wantsPrevious ? previous.map(keyValue) : [];
-    return async () => ({ response_delete_range: { header: { revision }, deleted, prev_kvs: prev } });
+    return async (call) => {
+      const prev = wantsPrevious ? await keyValues(previous, call) : [];
+      return { response_delete_range: { header: { revision }, deleted, prev_kvs: prev } };
+    };
   }
   if (op.request_txn === undefined) throw etcdError('keyNotFound');
   const answer = answerTo(op.request_txn, resultOf(result, 'txn'), history);
@@ -220,7 +223,7 @@ function answerToRange(
   const read = result?.type === 'past' ? result.result : result;
   if (read?.type === 'get') {
     const records = read.records.filter((record) => record !== null);
-    return async () => ({ response_range: { header, ...select(records, request) } });
+    return async (call) => ({ response_range: { header, ...(await select(records, request, call)) } });
   }
   const writesBefore = history.writes.length;
   return async (call) => {
@@ -240,17 +243,21 @@ async function rangeBefore(
   const range = rangeOf(request.key, request.range_end);
   const undone =
     range === null || at !== revision ? [] : later.filter(({ target }) => overlap(target, range));
-  if (range === null || undone.length === 0) return await rangeIn(snapshot, request);
+  if (range === null || undone.length === 0) return await rangeIn(snapshot, request, call);
   const all = { most: Infinity, reverse: false, keysOnly: false, filter: undefined };
-  const kept = (await snapshot.scan(range, all)).filter(
-    ({ key }) => !undone.some(({ target }) => overlap(target, { start: key, end: null })),
-  );
+  const isKept = ({ key }: KvRecord): boolean =>
+    !undone.some(({ target }) => overlap(target, { start: key, end: null }));
+  const kept = await inSlices(await snapshot.scan(range, all), (slice) => slice.filter(isKept), call);
   const replaced = undone
     .flatMap(({ previous }) => previous)
     .filter(({ key }) => overlap(range, { start: key, end: null }));
-  const records = [...kept, ...replaced].toSorted((one, other) => Buffer.compare(one.key, other.key));
+  const records = await sortedInSteps(
+    [...kept, ...replaced],
+    (one, other) => Buffer.compare(one.key, other.key),
+    call,
+  );
   const isReversed = request.sort_target === 'KEY' && request.sort_order === 'DESCEND';
-  return select(isReversed ? records.toReversed() : records, request);
+  return await select(isReversed ? records.toReversed() : records, request, call);
 }
 
 function resultOf<Type extends StepResult['type']>(

@@ -1,5 +1,6 @@
 /** The errors of etcd: gRPC codes, and the exact sentences by which clients recognize them. */
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
+import { TooManyFields } from '../protobuf/wire.ts';
 
 /** https://grpc.io/docs/guides/status-codes */
 export const GRPC = {
@@ -85,6 +86,7 @@ export function etcdError(name: keyof typeof ETCD): EtcdError {
 /** Returns etcd's error for one of the node. Where etcd has none, the message is that of the node. */
 export function fromQuorate(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
+  if (error instanceof TooManyFields) return etcdError('requestTooLarge');
   if (!QuorateError.is(error))
     return new EtcdError(GRPC.INTERNAL, error instanceof Error ? error.message : String(error));
   // Clients repeat a write that was UNAVAILABLE, unless the text says that it may have taken effect.

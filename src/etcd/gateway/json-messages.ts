@@ -1,9 +1,9 @@
 /** The body of a request: one JSON object after another. */
 import { etcdError } from '../contract/status.ts';
-import { MalformedMessage } from '../protobuf/wire.ts';
+import { DEPTH_MAX, FIELDS_MAX, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 
-const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE] = Buffer.from('"\\[]{}');
+const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA] = Buffer.from('"\\[]{},');
 /** No number above this one is exact in `JSON.parse`. Ids of leases are larger. */
 const DIGITS_EXACT = 15;
 const LONG_NUMBER = new RegExp(
@@ -12,19 +12,25 @@ const LONG_NUMBER = new RegExp(
 );
 const HAS_LONG_NUMBER = new RegExp(String.raw`[\s:[,]-?\d{${DIGITS_EXACT + 1}}`, 'u');
 
-/**
- * Returns each object when it is complete. `bytesMax` limits its size. `held` is called with the size of the incomplete
- * one. Throws `MalformedMessage`, or `EtcdError` for one that is too large.
- */
+interface Bounds {
+  /** The largest size of an object. */
+  readonly bytesMax: number;
+  /** Is called with the size of the incomplete object. */
+  readonly held: (bytes: number) => void;
+  /** Resolves when the next chunk of the body may be read. */
+  readonly turn: () => Promise<void>;
+}
+
+/** Returns each object when it is complete. Throws `MalformedMessage`, `TooManyFields` or `EtcdError`. */
 export async function* jsonMessagesIn(
   body: AsyncIterable<unknown>,
-  bytesMax: number,
-  held: (bytes: number) => void,
+  { bytesMax, held, turn }: Bounds,
 ): AsyncGenerator<Json> {
   const message = new Collector(bytesMax);
   try {
     for await (const chunk of body) {
       if (!(chunk instanceof Uint8Array)) throw new TypeError('a stream of bytes');
+      await turn();
       yield* message.add(chunk);
       held(message.length);
     }
@@ -41,6 +47,8 @@ class Collector {
   /** The length of the incomplete object. */
   length = 0;
   #depth = 0;
+  /** The brackets and commas of the incomplete object, which are about as many as its fields. */
+  #fields = 0;
   #isText = false;
   #isEscaped = false;
 
@@ -50,7 +58,8 @@ class Collector {
 
   *add(chunk: Uint8Array): Iterable<Json> {
     let start = 0;
-    for (const [at, byte] of chunk.entries()) {
+    for (let at = 0; at < chunk.length; at += 1) {
+      const byte = chunk[at] ?? 0;
       if (this.length === 0 && at === start && isSpace(byte)) start += 1;
       else if (this.#isEnd(byte)) {
         this.#keep(chunk.subarray(start, at + 1));
@@ -72,6 +81,8 @@ class Collector {
     else if (byte === CLOSE || byte === CLOSE_LIST) this.#depth -= 1;
     else if (this.#depth === 0) throw new MalformedMessage('expected a JSON object');
     else if (byte === QUOTE) this.#isText = true;
+    if (byte === OPEN || byte === OPEN_LIST || byte === COMMA) this.#fields += 1;
+    if (this.#fields > FIELDS_MAX || this.#depth > DEPTH_MAX) throw new TooManyFields();
     return this.#depth <= 0;
   }
 
@@ -91,6 +102,7 @@ class Collector {
     const text = this.#buffer.toString('utf8', 0, this.length);
     this.length = 0;
     this.#depth = 0;
+    this.#fields = 0;
     return parse(text);
   }
 }

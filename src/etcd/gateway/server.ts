@@ -2,15 +2,23 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Call } from '../contract/call.ts';
 import { EtcdError, fromQuorate, GRPC } from '../contract/status.ts';
-import type { Format, Method } from '../methods/method.ts';
+import type { Format, Method, Parts } from '../methods/method.ts';
+import { lengthOf, stringifyInSteps } from '../protobuf/long-message.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 import { jsonMessagesIn } from './json-messages.ts';
 
 const JSON_FORMAT: Format<Json> = {
   read: (type, body) => type.fromJson(body),
-  write: (type, draft) => type.toJson(draft),
+  write: (type, draft) => textOf(type.toJson(draft)),
+  writeInSteps: stringifyInSteps,
 };
+
+const [RESULT_BEGINS, ERROR_BEGINS, LINE_ENDS] = [
+  Buffer.from('{"result":'),
+  Buffer.from('{"error":'),
+  Buffer.from('}\n'),
+];
 
 const HEADERS = {
   'content-type': 'application/json',
@@ -27,7 +35,11 @@ export async function serveJson(
   requestBytesMax: number,
 ): Promise<void> {
   const body = request.iterator({ destroyOnReturn: false });
-  const requests = jsonMessagesIn(body, jsonBytesMax(requestBytesMax), call.link.socket.request());
+  const requests = jsonMessagesIn(body, {
+    bytesMax: jsonBytesMax(requestBytesMax),
+    held: call.link.socket.request(),
+    turn: call.link.turn,
+  });
   try {
     if (method.kind === 'unary') {
       const { value, done } = await requests.next();
@@ -40,7 +52,7 @@ export async function serveJson(
     await method.serve(
       JSON_FORMAT,
       requests,
-      async (result) => await write(response, { result }, call),
+      async (result) => await write(response, [RESULT_BEGINS, ...result, LINE_ENDS], call),
       call,
     );
     if (!response.headersSent) response.writeHead(200, HEADERS);
@@ -80,32 +92,33 @@ function malformed({ message }: MalformedMessage, { kind }: Method): EtcdError {
 function fail(response: ServerResponse, { code, message }: EtcdError, call: Call): void {
   const status = HTTP_STATUS[code] ?? 500;
   if (response.destroyed) return;
-  if (!response.headersSent) return end(response, status, { error: message, message, code }, call);
+  if (!response.headersSent) return end(response, status, [textOf({ error: message, message, code })], call);
   const error = { grpc_code: code, http_code: status, message, http_status: STATUS_CODES[status] ?? '' };
-  void write(response, { error }, call).then(() => response.end());
+  void write(response, [ERROR_BEGINS, textOf(error), LINE_ENDS], call).then(() => response.end());
 }
 
-function end(response: ServerResponse, status: number, message: Json, { link }: Call): void {
+function textOf(json: Json): Uint8Array {
+  return Buffer.from(JSON.stringify(json));
+}
+
+function end(response: ServerResponse, status: number, parts: Parts, { link }: Call): void {
   if (response.destroyed) return;
-  const data = Buffer.from(JSON.stringify(message));
-  response.once('close', link.socket.hold(data.length));
-  response.writeHead(status, { ...HEADERS, 'content-length': data.length });
-  response.end(data);
+  response.once('close', link.socket.hold(lengthOf(parts)));
+  response.writeHead(status, { ...HEADERS, 'content-length': lengthOf(parts) });
+  for (const part of parts) response.write(part);
+  response.end();
 }
 
 /** Resolves when the client has taken the message. */
-async function write(response: ServerResponse, message: Json, { link }: Call): Promise<void> {
+async function write(response: ServerResponse, parts: Parts, { link }: Call): Promise<void> {
   if (response.destroyed) return;
   if (!response.headersSent) response.writeHead(200, HEADERS);
-  const data = Buffer.from(`${JSON.stringify(message)}\n`);
-  const taken = link.socket.hold(data.length);
-  await new Promise<void>((resolve) => {
-    response.write(data, () => {
-      taken();
-      resolve();
-    });
-  });
+  // Some clients parse each chunk of the body by itself, so a message is one chunk unless it is very long.
+  await link.socket.writeTo(response, lengthOf(parts) <= CHUNK_BYTES_MAX ? [Buffer.concat(parts)] : parts);
 }
+
+/** Copying this many bytes takes some 10 ms. */
+const CHUNK_BYTES_MAX = 16 * 1024 * 1024;
 
 /** The statuses of etcd 3.4. Codes that are not listed have the status 500. */
 const HTTP_STATUS: Readonly<Record<number, number>> = {

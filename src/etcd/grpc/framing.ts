@@ -6,10 +6,10 @@ export const PREFIX_BYTES = 5;
 /** As in etcd: a little too large a request is refused with its own error, and a larger one with that of gRPC. */
 const OVERHEAD_BYTES = 512 * 1024;
 
-/** Writes the prefix into the reserved bytes in front of a message. */
-export function withPrefix(message: Uint8Array): Uint8Array {
-  new DataView(message.buffer, message.byteOffset).setUint32(1, message.length - PREFIX_BYTES);
-  return message;
+/** Writes the length of a message into the prefix with which `data` begins. By default the rest of `data` is the message. */
+export function withPrefix(data: Uint8Array, messageBytes: number = data.length - PREFIX_BYTES): Uint8Array {
+  new DataView(data.buffer, data.byteOffset).setUint32(1, messageBytes);
+  return data;
 }
 
 /** Collects the chunks of a stream, and returns the messages in them. */

@@ -2,15 +2,22 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Call } from '../contract/call.ts';
 import { EtcdError, fromQuorate, GRPC } from '../contract/status.ts';
-import type { Format, Method } from '../methods/method.ts';
+import type { Format, Method, Parts } from '../methods/method.ts';
+import { encodeInSteps, lengthOf } from '../protobuf/long-message.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import { messageIn, messagesIn, PREFIX_BYTES, withPrefix } from './framing.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
 
+const EMPTY_PREFIX = new Uint8Array(PREFIX_BYTES);
+
 const BINARY: Format<Uint8Array> = {
   read: (type, body) => type.decode(body),
-  write: (type, draft) => withPrefix(type.encode(draft, PREFIX_BYTES)),
+  write: (type, draft) => withPrefix(type.encode(draft, EMPTY_PREFIX)),
+  writeInSteps: async (type, draft, pause) => {
+    const parts = await encodeInSteps(type, draft, pause);
+    return [withPrefix(new Uint8Array(PREFIX_BYTES), lengthOf(parts)), ...parts];
+  },
 };
 
 /** Answers one call. Never throws. */
@@ -26,7 +33,7 @@ export async function serveGrpc(
         throw new EtcdError(GRPC.UNIMPLEMENTED, 'unknown method');
       case 'unary': {
         const request = await messageIn(stream, requestBytesMax, () => call.link.socket.request());
-        return finish(stream, OK, { data: await method.answer(BINARY, request, call), call });
+        return finish(stream, OK, { parts: await method.answer(BINARY, request, call), call });
       }
       case 'stream':
         await method.serve(
@@ -70,16 +77,10 @@ function begin(stream: ServerHttp2Stream): void {
   if (!stream.headersSent && !stream.destroyed) stream.respond(HEADERS, { waitForTrailers: true });
 }
 
-async function write(stream: ServerHttp2Stream, data: Uint8Array, { link }: Call): Promise<void> {
+async function write(stream: ServerHttp2Stream, parts: Parts, { link }: Call): Promise<void> {
   begin(stream);
   if (stream.destroyed || stream.writableEnded) return;
-  const taken = link.socket.hold(data.length);
-  await new Promise<void>((resolve) => {
-    stream.write(data, () => {
-      taken();
-      resolve();
-    });
-  });
+  await link.socket.writeTo(stream, parts);
 }
 
 interface Status {
@@ -93,7 +94,7 @@ const OK: Status = { code: GRPC.OK, message: '' };
 function finish(
   stream: ServerHttp2Stream,
   { code, message }: Status,
-  last?: { readonly data: Uint8Array; readonly call: Call },
+  last?: { readonly parts: Parts; readonly call: Call },
 ): void {
   // The client has gone, or the call was refused meanwhile.
   if (stream.destroyed || stream.writableEnded) return;
@@ -111,8 +112,10 @@ function finish(
     // The client may still have the stream of its requests open.
     if (last === undefined && !stream.readableEnded) setImmediate(() => stream.close());
   });
-  if (last !== undefined) stream.once('close', last.call.link.socket.hold(last.data.length));
-  stream.end(last?.data);
+  if (last === undefined) return void stream.end();
+  stream.once('close', last.call.link.socket.hold(lengthOf(last.parts)));
+  for (const part of last.parts.slice(0, -1)) stream.write(part);
+  stream.end(last.parts.at(-1));
 }
 
 /** Some clients do not decode the message. So only what a header cannot contain is encoded. */

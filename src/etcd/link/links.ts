@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import type { LocalSocket } from './local-socket.ts';
 import { NodeLink } from './node-link.ts';
+import type { Turns } from './turns.ts';
 
 interface Connecting {
   readonly caller: string;
@@ -18,6 +19,11 @@ const LINKS_MAX = 256;
 export class Links {
   /** By connection, and then by caller. */
   readonly #links = new Map<Socket, Map<string, NodeLink>>();
+  readonly #turns: Turns;
+
+  constructor(turns: Turns) {
+    this.#turns = turns;
+  }
 
   of(socket: Socket, { caller, connect }: Connecting): NodeLink {
     const links = this.#links.get(socket) ?? this.#follow(socket);
@@ -30,7 +36,7 @@ export class Links {
       return known;
     }
     if (links.size >= LINKS_MAX) closeIdle(links);
-    const link = new NodeLink(connect);
+    const link = new NodeLink(connect, () => this.#turns.take(caller));
     links.set(caller, link);
     // The answers that the client has not taken are freed only with its connection.
     link.socket.once('terminated', () => socket.destroy());

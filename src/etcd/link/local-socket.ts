@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import type { Writable } from 'node:stream';
 import type { FrameSocket } from '../../transport/index.ts';
 
 interface Events {
@@ -49,6 +50,18 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
       this.#heldBytes -= bytes;
       this.emit('buffered');
     };
+  }
+
+  /** Writes an answer to the etcd client. Resolves when the client has taken it; until then its parts are counted. */
+  async writeTo(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
+    const written = parts.map(async (part) => {
+      const release = this.hold(part.length);
+      await new Promise((resolve) => {
+        stream.write(part, resolve);
+      });
+      release();
+    });
+    await Promise.all(written);
   }
 
   /**

@@ -1,4 +1,4 @@
-/** A client of the node, in its process. Numbers the requests, and passes each answer to the one who asked. */
+/** A client of the node, in its process. Numbers the requests, and passes each answer to the call that waits for it. */
 import type { ClientMessage, ServerMessage } from '../../wire/client-protocol.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/client-codec.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
@@ -32,10 +32,19 @@ const ID_MAX = 2 ** 32 - 1;
 /** A frame may contain the largest request and half a MiB more. */
 const SHARED_FRAME_BYTES = 256 * 1024;
 
+/** Passing on this many answers is one piece of work for `turn`. */
+const ANSWERS_PER_PIECE = 32;
+
 export class NodeLink {
   readonly socket: LocalSocket;
+  /** Resolves when the caller's next small piece of work may begin. */
+  readonly turn: () => Promise<void>;
   readonly #accept: (socket: LocalSocket) => void;
   readonly #open = new Map<number, Open>();
+  /** Resolves when all frames that the node has sent so far were passed to their calls. */
+  #delivered: Promise<void> = Promise.resolve();
+  /** The long responses that are being written. */
+  readonly #writing = new Set<Promise<unknown>>();
   #outbox: ClientMessage[] = [];
   #outboxBytes = 0;
   #lastId = 0;
@@ -43,11 +52,16 @@ export class NodeLink {
   #term = 0;
 
   /** `accept` passes the socket to the node. */
-  constructor(accept: (socket: LocalSocket) => void) {
-    this.socket = new LocalSocket((frame) => this.#received(frame));
-    this.socket.on('close', () =>
-      this.#closed(new QuorateError('UNAVAILABLE', 'the node has closed the connection')),
-    );
+  constructor(accept: (socket: LocalSocket) => void, turn: () => Promise<void>) {
+    this.turn = turn;
+    this.socket = new LocalSocket((frame) => {
+      const release = this.socket.hold(frame.length);
+      this.#delivered = this.#delivered.then(() => this.#received(frame)).then(release);
+    });
+    this.socket.on('close', () => {
+      const reason = new QuorateError('UNAVAILABLE', 'the node has closed the connection');
+      this.#delivered = this.#delivered.then(() => this.#closed(reason));
+    });
     this.#accept = accept;
     accept(this.socket);
     this.#send({
@@ -109,7 +123,20 @@ export class NodeLink {
 
   /** Returns another connection of the same caller, for what must be done when this one is closed. */
   another(): NodeLink {
-    return new NodeLink(this.#accept);
+    return new NodeLink(this.#accept, this.turn);
+  }
+
+  /**
+   * Returns the result of `writing`, which writes a long response. Meanwhile the node's frames wait and count as unread,
+   * so that further responses do not pile up in memory.
+   */
+  async whileWriting<T>(writing: Promise<T>): Promise<T> {
+    this.#writing.add(writing);
+    try {
+      return await writing;
+    } finally {
+      this.#writing.delete(writing);
+    }
   }
 
   close(): void {
@@ -163,24 +190,38 @@ export class NodeLink {
     if (messages.length > 0) this.socket.deliver(encodeClientMessages(messages));
   }
 
-  #received(frame: Uint8Array): void {
+  async #received(frame: Uint8Array): Promise<void> {
+    await this.#nextPiece();
     const decoded = decodeServerFrame(frame, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
     if (!decoded.ok) throw new Error(`the node has sent an invalid frame: ${decoded.reason}`);
-    for (const message of decoded.value) this.#heard(message);
+    let count = 0;
+    for (const message of decoded.value) {
+      if (message.type === 'events') await this.#tellWatches(message);
+      else this.#heard(message);
+      count += 1;
+      if (count % ANSWERS_PER_PIECE === 0) await this.#nextPiece();
+    }
   }
 
-  #heard(message: ServerMessage): void {
-    if ('topology' in message) this.#term = Math.max(this.#term, message.topology.term);
-    if (message.type === 'events') {
-      const decoded = decodeWatchEvents(message.events, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
-      if (!decoded.ok) throw new Error(`the node has sent invalid events: ${decoded.reason}`);
-      const told = { ...message, events: decoded.value, bytes: message.events.length };
-      for (const id of message.ids) this.#tell(id, told);
-    } else if (message.type === 'failed' && message.id === 0) {
-      this.#closed(fromFailedMessage(message));
-    } else if ('id' in message) {
-      this.#tell(message.id, message);
+  async #nextPiece(): Promise<void> {
+    if (this.#writing.size > 0) await Promise.allSettled(this.#writing);
+    await this.turn();
+  }
+
+  async #tellWatches(message: Extract<ServerMessage, { type: 'events' }>): Promise<void> {
+    const decoded = decodeWatchEvents(message.events, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
+    if (!decoded.ok) throw new Error(`the node has sent invalid events: ${decoded.reason}`);
+    const told = { ...message, events: decoded.value, bytes: message.events.length };
+    for (const id of message.ids) {
+      this.#tell(id, told);
+      await this.#nextPiece();
     }
+  }
+
+  #heard(message: Exclude<ServerMessage, { type: 'events' }>): void {
+    if ('topology' in message) this.#term = Math.max(this.#term, message.topology.term);
+    if (message.type === 'failed' && message.id === 0) this.#closed(fromFailedMessage(message));
+    else if ('id' in message) this.#tell(message.id, message);
   }
 
   #tell(id: number, message: Told): void {

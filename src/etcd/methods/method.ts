@@ -2,17 +2,23 @@
  * A method of etcd, independent of how its messages are written. gRPC uses Protocol Buffers, and the gateway JSON.
  */
 import type { Call } from '../contract/call.ts';
+import { isLong } from '../protobuf/long-message.ts';
 import type { Draft, MessageType } from '../protobuf/message.ts';
+
+/** An encoded response, in one or more parts. */
+export type Parts = readonly Uint8Array[];
 
 /** Reads and writes messages of any type. */
 export interface Format<Body> {
   read<T>(type: MessageType<T>, body: Body): T;
-  write<T>(type: MessageType<T>, draft: Draft<T>): Body;
+  write<T>(type: MessageType<T>, draft: Draft<T>): Uint8Array;
+  /** Like `write`, for a long message. Awaits `pause` before each step. */
+  writeInSteps<T>(type: MessageType<T>, draft: Draft<T>, pause: () => Promise<void>): Promise<Parts>;
 }
 
 export interface Unary {
   readonly kind: 'unary';
-  answer<Body>(format: Format<Body>, request: Body, call: Call): Promise<Body>;
+  answer<Body>(format: Format<Body>, request: Body, call: Call): Promise<Parts>;
 }
 
 /** Answers any number of requests with any number of responses. */
@@ -22,7 +28,7 @@ export interface Streaming {
   serve<Body>(
     format: Format<Body>,
     requests: AsyncIterable<Body>,
-    send: (response: Body) => Promise<void>,
+    send: (response: Parts) => Promise<void>,
     call: Call,
   ): Promise<void>;
 }
@@ -37,7 +43,7 @@ export function unary<Request, Response>(
   return {
     kind: 'unary',
     answer: async (format, body, call) =>
-      format.write(response, await answer(format.read(request, body), call)),
+      await encoded(format, response, await answer(format.read(request, body), call), call),
   };
 }
 
@@ -53,15 +59,38 @@ export function stream<Request, Response>(
   return {
     kind: 'stream',
     serve: async (format, bodies, send, call) => {
-      const requests = each(bodies, (body) => format.read(request, body));
-      await serve(requests, async (draft) => await send(format.write(response, draft)), call);
+      const requests = each(bodies, (body) => format.read(request, body), call);
+      // Resolves when the previous response was passed to `send`, so that a short one does not overtake a long one.
+      let previous: Promise<unknown> = Promise.resolve();
+      const sendInOrder = async (draft: Draft<Response>): Promise<void> => {
+        const passed = Promise.all([encoded(format, response, draft, call), previous]).then(([parts]) => ({
+          taken: send(parts),
+        }));
+        previous = passed;
+        await (await passed).taken;
+      };
+      await serve(requests, sendInOrder, call);
     },
   };
+}
+
+async function encoded<Body, T>(
+  format: Format<Body>,
+  type: MessageType<T>,
+  draft: Draft<T>,
+  { link }: Call,
+): Promise<Parts> {
+  if (!isLong(draft)) return [format.write(type, draft)];
+  return await link.whileWriting(format.writeInSteps(type, draft, link.turn));
 }
 
 async function* each<Body, Item>(
   bodies: AsyncIterable<Body>,
   read: (body: Body) => Item,
+  { link }: Call,
 ): AsyncGenerator<Item> {
-  for await (const body of bodies) yield read(body);
+  for await (const body of bodies) {
+    await link.turn();
+    yield read(body);
+  }
 }

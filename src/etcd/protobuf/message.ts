@@ -4,8 +4,17 @@
  *   const KeyValue = message({ key: field(1, bytes), version: field(4, int64) });
  *   type KeyValue = MessageOf<typeof KeyValue>;    // { key: Uint8Array; version: number }
  */
-import type { Json, Type } from './types.ts';
-import { MalformedMessage, Reader, Writer } from './wire.ts';
+import type { Json, Room, Type } from './types.ts';
+import {
+  DEPTH_MAX,
+  FIELDS_MAX,
+  MalformedMessage,
+  newWriter,
+  type Reader,
+  readerOf,
+  TooManyFields,
+  type Writer,
+} from './wire.ts';
 
 /** What may be written: fields that are left out are absent. */
 export type Draft<T> = T extends Uint8Array | string | number | bigint | boolean
@@ -52,6 +61,8 @@ export function recursive<T>(fields: () => { readonly [Name in keyof T]-?: Field
   return new MessageType(fields);
 }
 
+const NO_BYTES = new Uint8Array(0);
+
 type Values = Readonly<Record<string, unknown>>;
 
 export class MessageType<T> implements Type<T, Draft<T>> {
@@ -69,24 +80,26 @@ export class MessageType<T> implements Type<T, Draft<T>> {
     return this.#table;
   }
 
-  /** Returns the message, with `reservedBytes` unused bytes in front of it. */
-  encode(draft: Draft<T>, reservedBytes = 0): Uint8Array {
-    const to = new Writer();
-    this.#writeFields(to, draft);
-    return to.finish(reservedBytes);
+  /** The fields in the order in which they are written. */
+  get rows(): readonly Row[] {
+    return this.#rows.all;
   }
 
-  /** Throws `MalformedMessage`. Unknown fields are ignored. */
+  /** Returns the message, with a copy of `prefix` in front of it. */
+  encode(draft: Draft<T>, prefix: Uint8Array = NO_BYTES): Uint8Array {
+    const to = newWriter().raw(prefix);
+    this.#writeFields(to, draft);
+    return to.finish();
+  }
+
+  /** Throws `MalformedMessage` or `TooManyFields`. Unknown fields are ignored. */
   decode(data: Uint8Array): T {
-    const values: Record<string, unknown> = { ...this.#rows.absent };
-    const from = new Reader(data);
-    while (!from.isAtEnd) {
-      const tag = from.varint();
-      const row = this.#rows.byNumber.get(Math.floor(tag / 8));
-      if (row === undefined) from.skip(tag % 8);
-      else readField(from, tag % 8, row, values);
+    try {
+      return this.#readFields(readerOf(data), { fields: FIELDS_MAX, depth: DEPTH_MAX });
+    } catch (error) {
+      if (error instanceof TooManyFields || !(error instanceof Error)) throw error;
+      throw new MalformedMessage(error.message);
     }
-    return asMessage<T>(values);
   }
 
   isAbsent(): boolean {
@@ -94,13 +107,32 @@ export class MessageType<T> implements Type<T, Draft<T>> {
   }
 
   write(to: Writer, draft: Draft<T>): void {
-    const nested = new Writer();
-    this.#writeFields(nested, draft);
-    to.nested(nested);
+    this.#writeFields(to.fork(), draft);
+    to.ldelim();
   }
 
-  read(from: Reader): T {
-    return this.decode(from.bytes());
+  read(from: Reader, room: Room): T {
+    room.depth -= 1;
+    const outerEnd = enter(from);
+    const value = this.#readFields(from, room);
+    from.len = outerEnd;
+    room.depth += 1;
+    return value;
+  }
+
+  #readFields(from: Reader, room: Room): T {
+    const { absent, byNumber } = this.#rows;
+    const values: Record<string, unknown> = { ...absent };
+    while (from.pos < from.len) {
+      takeField(room);
+      const tag = from.tag();
+      const row = byNumber.get(tag >>> 3);
+      if (row === undefined) skip(from, tag & 7);
+      else if (tag === row.tag) set(values, row, row.type.read(from, room));
+      else if (row.rule === 'many' && (tag & 7) === 2) readPacked(from, room, row, values);
+      else throw new MalformedMessage(`the field ${row.name} has the wire type ${tag & 7}`);
+    }
+    return asMessage<T>(values);
   }
 
   /** Leaves out absent fields, as etcd does. */
@@ -136,16 +168,14 @@ export class MessageType<T> implements Type<T, Draft<T>> {
     for (const row of this.#rows.all) {
       const value = presentIn(draft, row);
       if (value === undefined) continue;
-      for (const each of row.rule === 'many' ? listIn(value) : [value]) {
-        to.tag(row.number, row.type.wire);
-        row.type.write(to, each);
-      }
+      if (row.rule !== 'many') row.type.write(to.uint32(row.tag), value);
+      else for (const each of listIn(value)) row.type.write(to.uint32(row.tag), each);
     }
   }
 }
 
 /** Returns undefined if the field is not written. */
-function presentIn(draft: unknown, { name, rule, type }: Row): unknown {
+export function presentIn(draft: unknown, { name, rule, type }: Row): unknown {
   const value: unknown = Reflect.get(Object(draft), name);
   if (value === undefined) return undefined;
   const isAbsent = rule === 'many' ? listIn(value).length === 0 : rule === 'one' && type.isAbsent(value);
@@ -159,8 +189,10 @@ function asMessage<T>(values: Values): T {
   return values as T;
 }
 
-interface Row extends Field<unknown> {
+export interface Row extends Field<unknown> {
   readonly name: string;
+  /** The number of the field and its wire type, as they are written in front of each value. */
+  readonly tag: number;
 }
 
 interface Table {
@@ -171,7 +203,11 @@ interface Table {
 }
 
 function tableOf(fields: Fields): Table {
-  const all = Object.entries(fields).map(([name, row]) => ({ ...row, name }));
+  const all = Object.entries(fields).map(([name, row]) => ({
+    ...row,
+    name,
+    tag: 8 * row.number + row.type.wire,
+  }));
   const absent = all.map(({ name, rule, type }) => [
     name,
     rule === 'many' ? [] : rule === 'one' ? type.absent : undefined,
@@ -184,36 +220,49 @@ function tableOf(fields: Fields): Table {
   };
 }
 
-function readField(
-  from: Reader,
-  wire: number,
-  { name, type, rule }: Row,
-  values: Record<string, unknown>,
-): void {
-  if (rule === 'many' && wire === 2 && type.wire === 0) {
-    // Numbers of a list are packed into one field.
-    const packed = new Reader(from.bytes());
-    const items: unknown[] = [];
-    while (!packed.isAtEnd) items.push(type.read(packed));
-    values[name] = [...listIn(values[name]), ...items];
-    return;
+function takeField(room: Room): void {
+  room.fields -= 1;
+  if (room.fields < 0 || room.depth < 0) throw new TooManyFields();
+}
+
+/** Reads a length, and limits the reader to that many bytes. Returns the previous limit. */
+function enter(from: Reader): number {
+  const outerEnd = from.len;
+  const end = from.size() + from.pos;
+  if (end > outerEnd) throw new MalformedMessage('a field is longer than its message');
+  from.len = end;
+  return outerEnd;
+}
+
+/** Groups (wire type 3) are refused: etcd has none, and the fields in them would not be counted. */
+function skip(from: Reader, wireType: number): void {
+  if (wireType === 3) throw new MalformedMessage('groups are not supported');
+  from.skipType(wireType);
+}
+
+/** Reads a list of numbers that is packed into one field. */
+function readPacked(from: Reader, room: Room, row: Row, values: Record<string, unknown>): void {
+  const outerEnd = enter(from);
+  while (from.pos < from.len) {
+    takeField(room);
+    set(values, row, row.type.read(from, room));
   }
-  if (wire !== type.wire) throw new MalformedMessage(`the field ${name} has the wire type ${wire}`);
-  const value = type.read(from);
+  from.len = outerEnd;
+}
+
+function set(values: Record<string, unknown>, { name, rule }: Row, value: unknown): void {
+  const list = values[name];
   if (rule !== 'many') values[name] = value;
-  else {
-    const list = values[name];
-    // The empty list of the table is shared.
-    if (Array.isArray(list) && list.length > 0) list.push(value);
-    else values[name] = [value];
-  }
+  else if (Array.isArray(list) && list.length > 0) list.push(value);
+  // All messages of a type share the empty list, so it must not be changed.
+  else values[name] = [value];
 }
 
 function camelCase(name: string): string {
   return name.replace(/_([a-z])/gu, (_, letter: string) => letter.toUpperCase());
 }
 
-function listIn(value: unknown): readonly unknown[] {
+export function listIn(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 

@@ -2,9 +2,15 @@
  * The types of fields, each with its form in Protocol Buffers and in JSON (https://protobuf.dev/programming-guides/json):
  * 64-bit numbers are strings in JSON, bytes are base64, and enums are names.
  */
-import { MalformedMessage, type Reader, signed64, type WireType, type Writer } from './wire.ts';
+import { MalformedMessage, type Reader, type WireType, type Writer } from './wire.ts';
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
+
+/** How many more fields, and nested levels, the request that is being read may have. */
+export interface Room {
+  fields: number;
+  depth: number;
+}
 
 /** `T` is what a reader gets, and `D` what may be written. */
 export interface Type<T, D = T> {
@@ -14,7 +20,7 @@ export interface Type<T, D = T> {
   /** Whether the value is left out, because it is that of an absent field. */
   isAbsent(value: D): boolean;
   write(to: Writer, value: D): void;
-  read(from: Reader): T;
+  read(from: Reader, room: Room): T;
   toJson(value: D): Json;
   /** Throws `MalformedMessage`. */
   fromJson(json: Json): T;
@@ -25,8 +31,11 @@ export const int64: Type<number> = {
   wire: 0,
   absent: 0,
   isAbsent: (value) => value === 0,
-  write: (to, value) => (value < 0 ? to.varint64(BigInt(value)) : to.varint(value)),
-  read: (from) => from.signed(),
+  write: (to, value) => to.int64(value),
+  read: (from) => {
+    const { low, high } = from.int64();
+    return (high | 0) * 2 ** 32 + (low >>> 0);
+  },
   toJson: String,
   fromJson: (json) => Number(integerIn(json)),
 };
@@ -36,15 +45,23 @@ export const id64: Type<bigint> = {
   wire: 0,
   absent: 0n,
   isAbsent: (value) => value === 0n,
-  write: (to, value) => to.varint64(value),
-  read: (from) => signed64(from.varint64()),
+  write: (to, value) =>
+    to.int64({
+      low: Number(BigInt.asUintN(32, value)),
+      high: Number(BigInt.asUintN(32, value >> 32n)),
+      unsigned: true,
+    }),
+  read: (from) => {
+    const { low, high } = from.int64();
+    return (BigInt(high | 0) << 32n) | BigInt(low >>> 0);
+  },
   toJson: String,
-  fromJson: (json) => signed64(BigInt.asUintN(64, integerIn(json))),
+  fromJson: (json) => BigInt.asIntN(64, integerIn(json)),
 };
 
 export const uint64: Type<bigint> = {
   ...id64,
-  read: (from) => from.varint64(),
+  read: (from, room) => BigInt.asUintN(64, id64.read(from, room)),
   fromJson: (json) => BigInt.asUintN(64, integerIn(json)),
 };
 
@@ -52,8 +69,8 @@ export const uint32: Type<number> = {
   wire: 0,
   absent: 0,
   isAbsent: (value) => value === 0,
-  write: (to, value) => to.varint(value),
-  read: (from) => from.varint(),
+  write: (to, value) => to.uint32(value),
+  read: (from) => from.uint32(),
   toJson: (value) => value,
   fromJson: (json) => Number(integerIn(json)),
 };
@@ -62,8 +79,8 @@ export const bool: Type<boolean> = {
   wire: 0,
   absent: false,
   isAbsent: (value) => !value,
-  write: (to, value) => to.varint(value ? 1 : 0),
-  read: (from) => from.varint64() !== 0n,
+  write: (to, value) => to.bool(value),
+  read: (from) => from.bool(),
   toJson: (value) => value,
   fromJson: (json) => {
     if (typeof json === 'boolean') return json;
@@ -87,15 +104,12 @@ export const bytes: Type<Uint8Array> = {
 
 const BASE64 = /^[A-Za-z0-9+/_-]*={0,2}$/u;
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-
 export const string: Type<string> = {
   wire: 2,
   absent: '',
   isAbsent: (value) => value === '',
-  write: (to, value) => to.bytes(encoder.encode(value)),
-  read: (from) => decoder.decode(from.bytes()),
+  write: (to, value) => to.string(value),
+  read: (from) => from.string(),
   toJson: (value) => value,
   fromJson: (json) => {
     if (typeof json === 'string') return json;
@@ -112,8 +126,8 @@ export function enumOf<const Names extends readonly [string, ...string[]]>(
     wire: 0,
     absent: first,
     isAbsent: (value) => value === first,
-    write: (to, value) => to.varint(names.indexOf(value)),
-    read: (from) => names[from.varint()] ?? first,
+    write: (to, value) => to.uint32(names.indexOf(value)),
+    read: (from) => names[from.uint32()] ?? first,
     toJson: (value) => value,
     fromJson: (json) => {
       const name = typeof json === 'number' ? (names[json] ?? first) : names.find((each) => each === json);

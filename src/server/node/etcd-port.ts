@@ -17,7 +17,7 @@ export interface EtcdOwner {
   readonly askedBy: (caller: ClientCaller, address: string) => HttpNode;
   readonly ownerOfToken: NodeHost['ownerOfToken'];
   readonly requestBytesMax: number;
-  readonly clock: Pick<HostClock, 'schedule'>;
+  readonly clock: HostClock;
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
   status(): NodeStatus;
@@ -77,7 +77,7 @@ export class EtcdPort implements EtcdNode {
 
   async #open(): Promise<EtcdAdapter> {
     const { EtcdAdapter: Adapter } = await import('../../etcd/index.ts');
-    return new Adapter(this, this.#owner.requestBytesMax);
+    return new Adapter(this, this.#owner.clock, this.#owner.requestBytesMax);
   }
 
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {

@@ -85,7 +85,7 @@ export class EtcdConnection implements Disposable {
     // Reported where the status is awaited.
     status.catch(() => {});
     return {
-      send: (draft) => void stream.write(withPrefix(rpc.request.encode(draft, PREFIX_BYTES))),
+      send: (draft) => void stream.write(withPrefix(rpc.request.encode(draft, new Uint8Array(PREFIX_BYTES)))),
       end: () => void stream.end(),
       cancel: () => stream.close(8),
       answers: decoded(messagesIn(stream, ANSWER_BYTES_MAX), rpc),

@@ -11,7 +11,7 @@ import {
   uint32,
   uint64,
 } from '../../../src/etcd/protobuf/types.ts';
-import { MalformedMessage } from '../../../src/etcd/protobuf/wire.ts';
+import { FIELDS_MAX, MalformedMessage, TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 
 const Inner = message({ id: field(1, id64) });
 const Sample = message({
@@ -63,8 +63,8 @@ describe('a message', () => {
     expect(decoded).toMatchObject(draft);
   });
 
-  test('leaves room in front of it', () => {
-    expect(hex(Sample.encode({ number: 1 }, 3)).slice(6)).toBe('0801');
+  test('can follow a prefix', () => {
+    expect(hex(Sample.encode({ number: 1 }, data('ffee')))).toBe('ffee0801');
   });
 
   test('has all fields, also absent ones', () => {
@@ -123,6 +123,15 @@ describe('a message', () => {
     ['has a packed list that is cut short', '5a 02 0196'],
   ])('is refused if it %s', (_what, encoded) => {
     expect(() => Sample.decode(data(encoded))).toThrow(MalformedMessage);
+  });
+
+  test.each([
+    ['messages in a list', '6200'],
+    ['unknown fields', '980201'],
+    ['packed numbers', '5a0101'],
+  ])('is refused if it has too many %s', (_what, one) => {
+    expect(() => Sample.decode(data(one.repeat(FIELDS_MAX / 2)))).not.toThrow();
+    expect(() => Sample.decode(data(one.repeat(FIELDS_MAX + 1)))).toThrow(TooManyFields);
   });
 });
 

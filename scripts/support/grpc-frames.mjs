@@ -1,0 +1,66 @@
+/** Calls of gRPC as the bytes of HTTP/2 (RFC 9113), which an attack sends much faster than a client library could. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+
+const [DATA, HEADERS, SETTINGS, WINDOW_UPDATE] = [0, 1, 4, 8];
+const [END_STREAM, END_HEADERS] = [1, 4];
+const FRAME_HEADER_BYTES = 9;
+/** `:method: POST` and `:scheme: http` in the static table of HPACK (RFC 7541). */
+const POST = Buffer.of(0x83, 0x86);
+
+/** @param {number} type @param {number} flags @param {number} stream @param {Uint8Array} payload */
+function frame(type, flags, stream, payload) {
+  const header = Buffer.alloc(FRAME_HEADER_BYTES);
+  header.writeUIntBE(payload.length, 0, 3);
+  header.set([type, flags], 3);
+  header.writeUInt32BE(stream, 5);
+  return Buffer.concat([header, payload]);
+}
+
+/** A header whose name has this index in the static table. @param {number} index @param {string} value */
+function literal(index, value) {
+  return Buffer.concat([Buffer.of(index, value.length), Buffer.from(value)]);
+}
+
+/** Returns the message behind the prefix of gRPC. @param {Uint8Array} message */
+export function withPrefix(message) {
+  const prefix = Buffer.alloc(5);
+  prefix.writeUInt32BE(message.length, 1);
+  return Buffer.concat([prefix, message]);
+}
+
+/**
+ * Sends `count` equal calls in one piece, and again whenever all of them are answered, until `isOver` returns true or the
+ * node closes the connection.
+ * @param {{ address: string, localAddress: string, path: string, message: Uint8Array, count: number, isOver: () => boolean }} calls
+ */
+export async function repeatCalls({ address, localAddress, path, message, count, isOver }) {
+  const [host = '', port] = address.split(':');
+  const socket = connect({ host, port: Number(port), localAddress });
+  const headers = Buffer.concat([POST, literal(4, path), literal(1, address)]);
+  const data = withPrefix(message);
+  let [stream, open] = [1, 0];
+  const send = () => {
+    if (isOver()) return void socket.destroy();
+    const frames = [];
+    for (open = 0; open < count; open += 1, stream += 2)
+      frames.push(frame(HEADERS, END_HEADERS, stream, headers), frame(DATA, END_STREAM, stream, data));
+    socket.write(Buffer.concat(frames));
+  };
+  let received = Buffer.alloc(0);
+  socket.on('data', (chunk) => {
+    received = Buffer.concat([received, chunk]);
+    while (received.length >= FRAME_HEADER_BYTES) {
+      const bytes = FRAME_HEADER_BYTES + received.readUIntBE(0, 3);
+      if (received.length < bytes) break;
+      if (received[3] === HEADERS && (received.readUInt8(4) & END_STREAM) !== 0) open -= 1;
+      received = received.subarray(bytes);
+    }
+    if (open === 0) send();
+  });
+  socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  socket.write(frame(SETTINGS, 0, 0, Buffer.alloc(0)));
+  socket.write(frame(WINDOW_UPDATE, 0, 0, Buffer.of(0x7f, 0, 0, 0)));
+  send();
+  await once(socket, 'close').catch(() => {});
+}

@@ -1,0 +1,55 @@
+/**
+ * Divides the adapter's work between turns of the event loop, so that heartbeats and other clients are not delayed. The
+ * adapter calls `take` before each small piece of work. When the time of a turn is used up, the pieces wait, and callers
+ * get one piece each in rotation.
+ */
+import type { TurnClock } from '../contract/node.ts';
+
+/** The time that the adapter may use in one turn. The piece that begins last may exceed it. */
+const TURN_MS = 4;
+
+export class Turns {
+  readonly #clock: TurnClock;
+  /** When the first piece of this turn began; null before that. */
+  #beganAt: number | null = null;
+  /** The waiting pieces by caller. The caller that is served next comes first. */
+  readonly #waiting = new Map<string, Set<() => void>>();
+
+  constructor(clock: TurnClock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves when the caller's next piece of work may begin. */
+  async take(caller: string): Promise<void> {
+    if (this.#waiting.size === 0 && this.#hasTime()) return;
+    await new Promise<void>((resolve) => {
+      this.#waiting.set(caller, (this.#waiting.get(caller) ?? new Set<() => void>()).add(resolve));
+    });
+  }
+
+  #hasTime(): boolean {
+    const now = this.#clock.now();
+    if (this.#beganAt === null) {
+      this.#beganAt = now;
+      this.#clock.endOfTurn(() => void this.#nextTurn());
+    }
+    return now - this.#beganAt < TURN_MS;
+  }
+
+  async #nextTurn(): Promise<void> {
+    this.#beganAt = null;
+    // A caller with more pieces goes to the end of the map, where this loop finds it again.
+    for (const [caller, pieces] of this.#waiting) {
+      if (!this.#hasTime()) return;
+      const [begin] = pieces;
+      this.#waiting.delete(caller);
+      if (begin !== undefined) pieces.delete(begin);
+      if (pieces.size > 0) this.#waiting.set(caller, pieces);
+      begin?.();
+      // Lets the piece run, with the promises that it resolves, before the time is checked again.
+      await new Promise((resolve) => {
+        process.nextTick(resolve);
+      });
+    }
+  }
+}

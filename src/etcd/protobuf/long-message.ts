@@ -1,0 +1,112 @@
+/**
+ * Writes a message in steps, so that the node can do other work in between. etcd answers a range of any size with one
+ * message, and writing 300,000 records takes longer than an election timeout.
+ */
+import { listIn, MessageType, presentIn, type Row } from './message.ts';
+import { newWriter } from './wire.ts';
+
+/** Resolves when the next step may begin. */
+type Pause = () => Promise<void>;
+
+/** The work of one step, in fields: about half a millisecond. */
+const STEP_FIELDS = 2_048;
+/** Copying this many bytes takes as long as writing one field. */
+const BYTES_PER_FIELD = 256;
+
+/** Returns true if writing the message takes more than one step. */
+export function isLong(draft: unknown): boolean {
+  return costOf(draft) > STEP_FIELDS;
+}
+
+/** Returns the work for a value, in fields. Stops counting above one step. */
+function costOf(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return 1;
+  if (value instanceof Uint8Array) return 1 + value.length / BYTES_PER_FIELD;
+  let cost = 1;
+  for (const each of Array.isArray(value) ? value : Object.values(value)) {
+    cost += costOf(each);
+    if (cost > STEP_FIELDS) break;
+  }
+  return cost;
+}
+
+/** Consecutive values of a field that are written in one step, or a single message that takes several. */
+type Run =
+  | { readonly items: readonly unknown[] }
+  | { readonly long: unknown; readonly type: MessageType<unknown> };
+
+function* runsOf({ rule, type }: Row, value: unknown): Generator<Run> {
+  let items: unknown[] = [];
+  let cost = 0;
+  for (const item of rule === 'many' ? listIn(value) : [value]) {
+    const itemCost = costOf(item);
+    if (items.length > 0 && cost + itemCost > STEP_FIELDS) {
+      yield { items };
+      items = [];
+      cost = 0;
+    }
+    if (itemCost > STEP_FIELDS && type instanceof MessageType) {
+      yield { long: item, type };
+    } else {
+      items.push(item);
+      cost += itemCost;
+    }
+  }
+  if (items.length > 0) yield { items };
+}
+
+export function lengthOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** Returns the same bytes as `encode`, in parts. */
+export async function encodeInSteps<T>(
+  type: MessageType<T>,
+  draft: unknown,
+  pause: Pause,
+): Promise<Uint8Array[]> {
+  const parts: Uint8Array[] = [];
+  for (const row of type.rows) {
+    const value = presentIn(draft, row);
+    if (value === undefined) continue;
+    for (const run of runsOf(row, value)) {
+      await pause();
+      const to = newWriter();
+      if ('items' in run) {
+        for (const item of run.items) row.type.write(to.uint32(row.tag), item);
+        parts.push(to.finish());
+      } else {
+        const nested = await encodeInSteps(run.type, run.long, pause);
+        parts.push(to.uint32(row.tag).uint32(lengthOf(nested)).finish(), ...nested);
+      }
+    }
+  }
+  return parts;
+}
+
+/** Returns the text of `toJson` as UTF-8, in parts. */
+export async function stringifyInSteps<T>(
+  type: MessageType<T>,
+  draft: unknown,
+  pause: Pause,
+): Promise<Uint8Array[]> {
+  const parts: Uint8Array[] = [Buffer.from('{')];
+  for (const row of type.rows) {
+    const value = presentIn(draft, row);
+    if (value === undefined) continue;
+    let before = `${parts.length > 1 ? ',' : ''}"${row.name}":${row.rule === 'many' ? '[' : ''}`;
+    for (const run of runsOf(row, value)) {
+      await pause();
+      if ('items' in run) {
+        parts.push(
+          Buffer.from(before + run.items.map((item) => JSON.stringify(row.type.toJson(item))).join(',')),
+        );
+      } else {
+        parts.push(Buffer.from(before), ...(await stringifyInSteps(run.type, run.long, pause)));
+      }
+      before = ',';
+    }
+    if (row.rule === 'many') parts.push(Buffer.from(']'));
+  }
+  return [...parts, Buffer.from('}')];
+}

@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest';
+
+import { sortedInSteps } from '../../../src/etcd/calls/long-lists.ts';
+import { jsonMessagesIn } from '../../../src/etcd/gateway/json-messages.ts';
+import { NodeLink } from '../../../src/etcd/link/node-link.ts';
+import { Turns } from '../../../src/etcd/link/turns.ts';
+import { encodeInSteps, isLong, stringifyInSteps } from '../../../src/etcd/protobuf/long-message.ts';
+import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
+import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
+
+const small = Array.from({ length: 5_000 }, (_, at) => ({ key: Buffer.from(`k${at}`), version: at }));
+const large = { key: Buffer.from('large'), value: Buffer.alloc(1024 * 1024, 1) };
+const LONG = {
+  header: { revision: 7 },
+  succeeded: true,
+  responses: [
+    { response_put: {} },
+    { response_range: { kvs: [...small, large, ...small], count: 10_001 } },
+    { response_txn: { responses: [{ response_put: { prev_kv: large } }] } },
+    { response_put: {} },
+  ],
+};
+
+test('a long response is written in steps, with the same result as at once', async () => {
+  let steps = 0;
+  const pause = async (): Promise<void> => void (steps += 1);
+  expect([isLong(LONG), isLong({ responses: [{ response_put: {} }] })]).toEqual([true, false]);
+  const bytes = Buffer.concat(await encodeInSteps(TxnResponse, LONG, pause));
+  expect(bytes.equals(TxnResponse.encode(LONG))).toBe(true);
+  expect(steps).toBeGreaterThan(15);
+  const text = Buffer.concat(await stringifyInSteps(TxnResponse, LONG, pause)).toString();
+  expect(text === JSON.stringify(TxnResponse.toJson(LONG))).toBe(true);
+});
+
+test('a long list is sorted in steps, and equal items keep their order', async () => {
+  let steps = 0;
+  const link = new NodeLink(
+    () => {},
+    async () => void (steps += 1),
+  );
+  const compare = (one: { version: number }, other: { version: number }): number =>
+    ((one.version * 7) % 100) - ((other.version * 7) % 100);
+  expect(await sortedInSteps(small, compare, { link })).toEqual(small.toSorted(compare));
+  expect(steps).toBeGreaterThan(20);
+});
+
+test('a transaction that is nested a thousand times is refused', () => {
+  let nested: Parameters<typeof TxnRequest.encode>[0] = {};
+  for (let depth = 0; depth < 1_000; depth += 1) nested = { success: [{ request_txn: nested }] };
+  expect(() => TxnRequest.decode(TxnRequest.encode(nested))).toThrow(TooManyFields);
+});
+
+test.each([
+  ['too many fields', `{"compare":[${'{},'.repeat(20_000)}{}]}`],
+  ['too many levels', `${'{"a":'.repeat(100)}1${'}'.repeat(100)}`],
+])('JSON with %s is refused before it is parsed', async (_what, text) => {
+  const body = (async function* () {
+    yield Buffer.from(text);
+  })();
+  const messages = jsonMessagesIn(body, { bytesMax: 1_000_000, held: () => {}, turn: async () => {} });
+  await expect(messages.next()).rejects.toThrow(TooManyFields);
+});
+
+test('when the time of a turn is used up, callers get one piece of work each in rotation', async () => {
+  let [now, turn] = [0, 0];
+  const turns = new Turns({
+    now: () => now,
+    endOfTurn: (task) =>
+      setImmediate(() => {
+        turn += 1;
+        task();
+      }),
+  });
+  const done: string[] = [];
+  const work = async (caller: string): Promise<void> => {
+    await turns.take(caller);
+    now += 2;
+    done.push(`${caller} in turn ${turn}`);
+  };
+  await work('a');
+  await work('a');
+  await Promise.all(['a', 'a', 'a', 'b'].map(work));
+  expect(done).toEqual([
+    'a in turn 0',
+    'a in turn 0',
+    'a in turn 1',
+    'b in turn 1',
+    'a in turn 2',
+    'a in turn 2',
+  ]);
+});
