@@ -51,6 +51,8 @@ export class Listener {
   readonly #http: Places;
   /** Connections with a request whose response is not fully sent. */
   readonly #answering = new WeakMap<Duplex, ServerResponse>();
+  /** Responses whose end the next request of their connection waits for. */
+  readonly #awaited = new WeakSet<ServerResponse>();
   readonly #calls: OpenCalls;
   #address: Endpoint | null = null;
   #displaced = 0;
@@ -203,6 +205,12 @@ export class Listener {
   }
 
   #request(request: IncomingMessage, response: ServerResponse): void {
+    const before = this.#answering.get(request.socket);
+    // Over TLS, a client may have a response and send its next request before Node.js reports that response as sent.
+    if (before?.writableEnded === true && !this.#awaited.has(before)) {
+      this.#awaited.add(before);
+      return whenAnswered(request.socket, before, () => this.#request(request, response));
+    }
     const refusal =
       refuseTwoHosts(request.rawHeaders) ??
       refuseRequest(request.headers, this.#options, request.method) ??

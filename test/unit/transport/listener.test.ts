@@ -205,6 +205,13 @@ test('a connection has one request at a time, so that unread answers do not accu
   expect(held).toHaveLength(1);
 });
 
+test('one request may wait for the end of an answer that was already written', async () => {
+  await using port = await open({ onRequest: (_, response) => void response.end() });
+  const socket = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(4));
+  await until('the refusal', () => socket.closed);
+  expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200', 'HTTP/1.1 429']);
+});
+
 test('a port without a handler answers which protocol it supports', async () => {
   await using port = await open();
   const { status, body } = await get(port);
