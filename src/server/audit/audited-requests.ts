@@ -151,16 +151,20 @@ export class AuditedRequests {
    */
   #revocationOf(id: bigint, { caller, isConfined }: WriteRequest): Subject | null {
     const owner = this.#machine.leaseOwner(id);
-    if (owner === null) return { audit: 'admin', target: `lease ${id}`, isDoubtful: true };
+    if (owner === null) {
+      // A confined caller can revoke only its own lease.
+      if (isConfined && this.#writes === null) return null;
+      return { audit: isConfined ? 'write' : 'admin', target: `lease ${id}`, isDoubtful: true };
+    }
     const isOwn = isConfined ? caller === owner : isSameOwner(caller, owner);
     if (!isOwn) return { audit: isConfined ? 'refused' : 'admin', target: `lease ${id} of ${owner}` };
     return this.#writes === null ? null : { audit: 'write', target: `lease ${id}` };
   }
 }
 
-/** The kinds of operations that are recorded although `auditWrites` is empty. */
 const APPLIED = { code: undefined, outcome: 'applied' } as const;
 
+/** The kinds of operations that are recorded although `auditWrites` is empty. */
 const AFFECTS_OTHERS: ReadonlySet<number> = new Set([
   KIND.compact,
   KIND.fenceSet,

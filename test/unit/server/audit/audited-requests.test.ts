@@ -77,6 +77,15 @@ describe('administrative actions', () => {
     expect(node.do(APP, { type: 'leaseRevoke', id: 3n })).toEqual([]);
   });
 
+  it('do not include leases that a caller without the right `all` tries to revoke', () => {
+    const node = new Node();
+    node.say(APP, write(1, { type: 'leaseRevoke', id: 3n }));
+    node.bench.loop.turn(600);
+    node.say(APP, { type: 'cancel', id: 1 });
+    node.bench.settle(600);
+    expect(node.bench.audited).toEqual([]);
+  });
+
   it('are recorded as unknown if the client disconnects before the answer', () => {
     const node = new Node();
     node.say(OPS, write(1, compact(1)));
