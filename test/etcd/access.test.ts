@@ -1,0 +1,107 @@
+/**
+ * Clients of etcd use a real node with TLS, access tokens, access rules and an audit trail. The tests share the node, so
+ * each has its own callers for refusals, and reads the trail up to its own last record.
+ */
+import { once } from 'node:events';
+import { constants } from 'node:http2';
+
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+
+import { type Fields, SecuredNode, tokenOf, TOKENS } from './support/secured-node.ts';
+
+const RULES = `
+token:ops      all
+token:app      readwrite app/*
+token:reader   read app/*
+token:watcher  read app/watched
+token:writer   readwrite *
+token:former   readwrite app/*
+`;
+
+const DENIED = 'etcdserver: permission denied';
+const REVOKED = 'etcdserver: invalid auth token';
+
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+
+let node: SecuredNode;
+
+beforeAll(async () => {
+  node = await SecuredNode.start(RULES);
+});
+
+beforeEach(({ onTestFailed }) => onTestFailed(() => void process.stderr.write(`\n${node.tail()}\n`)));
+
+afterAll(async () => await node[Symbol.asyncDispose]());
+
+/** `operation` is its name in the audit trail. */
+type Row = readonly [method: string, request: Fields, operation: string];
+
+/** Each table has at most ten rows, because further refusals of a caller are only counted. */
+const ON_OTHER_KEYS: readonly Row[] = [
+  ['KV/Range', { 1: 'app/', 2: 'other0', 9: 1 }, 'scan'],
+  ['KV/Put', { 1: 'other/a', 2: 'x' }, 'put'],
+  ['KV/DeleteRange', { 1: 'app/', 2: '\0' }, 'delete'],
+  ['KV/Txn', { 1: { 3: 'other/a' }, 2: { 2: { 1: 'app/a' } } }, 'txn'],
+  ['KV/Txn', { 3: { 4: { 2: { 1: { 1: 'other/a' } } } } }, 'txn'],
+  ['v3lockpb.Lock/Lock', { 1: 'other' }, 'txn'],
+  ['v3lockpb.Lock/Unlock', { 1: 'other/a' }, 'delete'],
+  ['v3electionpb.Election/Observe', { 1: 'other' }, 'scan'],
+  ['Maintenance/HashKV', {}, 'past'],
+  ['Lease/LeaseLeases', {}, 'leaseList'],
+];
+
+/** The members and the revision do not exist. The missing right is reported first. */
+const ON_THE_CLUSTER: readonly Row[] = [
+  ['KV/Compact', { 1: 99 }, 'compact'],
+  ['Cluster/MemberAdd', { 1: 'https://n1@10.0.0.1:7401' }, 'members'],
+  ['Cluster/MemberRemove', { 1: 9 }, 'members'],
+  ['Cluster/MemberUpdate', { 1: 9 }, 'members'],
+  ['Cluster/MemberPromote', { 1: 9 }, 'members'],
+  ['Maintenance/MoveLeader', { 1: 9 }, 'transfer'],
+  ['Maintenance/Snapshot', {}, 'snapshot'],
+  ['Maintenance/Status', {}, 'Maintenance/Status'],
+  ['Maintenance/Alarm', {}, 'Maintenance/Alarm'],
+  ['Maintenance/Defragment', {}, 'Maintenance/Defragment'],
+];
+
+test('a caller uses only its own keys and leases, and the trail has each write and refusal', async () => {
+  expect(await node.call('ops', 'Lease/LeaseGrant', { 1: 120, 2: 7 })).toBe('OK');
+  expect(await node.call('ops', 'KV/Put', { 1: 'other/a', 2: 'a secret', 3: 7 })).toBe('OK');
+  expect(await node.call('app', 'KV/Put', { 1: 'app/a', 2: 'a secret' })).toBe('OK');
+  for (const [method, request] of ON_OTHER_KEYS)
+    expect(await node.call('app', method, request), method).toBe(DENIED);
+
+  const inspected = await node.http('reader', '/v3/lease/timetolive', { ID: 7, keys: true });
+  expect(JSON.parse(inspected.text)).toMatchObject({ TTL: '-1' });
+  expect(await node.call('reader', 'Lease/LeaseRevoke', { 1: 7 })).toMatch(/lease not found/u);
+  const watch = node.open('reader', 'Watch/Watch').send({ 1: { 1: 'other/a', 3: 1 } });
+  await watch.receives(DENIED);
+  expect(await node.http('reader', '/v3/kv/range', { key: base64('app/a') })).toMatchObject({ status: 200 });
+  expect(await node.http('reader', '/v3/kv/put', { key: base64('app/a') })).toMatchObject({ status: 403 });
+  expect(await node.call('stranger', 'Lease/LeaseGrant', { 1: 120 })).toBe(DENIED);
+
+  const trail = await node.trailUntil('token:stranger');
+  const refused = { audit: 'refused', address: '127.0.0.1', outcome: 'not-applied' };
+  expect(trail).toMatchObject([
+    { audit: 'write', caller: 'token:ops', keys: ['other/a'] },
+    { audit: 'write', caller: 'token:app', address: '127.0.0.1', keys: ['app/a'], outcome: 'applied' },
+    ...ON_OTHER_KEYS.map(([, , operation]) => ({ ...refused, caller: 'token:app', operation })),
+    { ...refused, caller: 'token:reader', operation: 'leaseRevoke', target: 'lease 7 of token:ops' },
+    { ...refused, caller: 'token:reader', operation: 'watch', keys: ['other/a'] },
+    { ...refused, caller: 'token:reader', operation: 'put', keys: ['app/a'] },
+    { ...refused, caller: 'token:stranger', operation: 'leaseGrant' },
+  ]);
+  expect(JSON.stringify(trail)).not.toContain('secret');
+});
+
+test('an open watch ends when the rules no longer allow it', async () => {
+  await node.call('app', 'KV/Put', { 1: 'app/watched', 2: 'first' });
+  const watch = node.open('watcher', 'Watch/Watch').send({ 1: { 1: 'app/watched', 3: 1 } });
+  await watch.receives('first');
+  await node.setRules(RULES.replace('read app/watched', 'read app/b'));
+  await watch.receives(DENIED);
+  expect(await node.trailUntil('token:watcher')).toMatchObject([
+    { audit: 'write' },
+    { audit: 'refused', caller: 'token:watcher', operation: 'watch', keys: ['app/watched'] },
+  ]);
+});
