@@ -80,11 +80,9 @@ export class EtcdAdapter {
     if ('code' in sender) return refuse(stream, sender);
     const call = this.#call(stream, socket, sender, headers);
     const method = BY_GRPC_PATH.get(headers[':path'] ?? '');
-    // Other calls end within seconds.
-    if (method?.kind === 'stream') {
-      const ended = sender.follow?.(() => revoke(stream));
-      stream.once('close', () => ended?.());
-    }
+    // Any call may outlast its credentials: a lock waits, and a client can hold back its request.
+    const ended = sender.follow?.(() => revoke(stream));
+    if (ended !== undefined) stream.once('close', ended);
     void serveGrpc(stream, method, call, this.#requestBytesMax);
   }
 
@@ -129,6 +127,10 @@ export class EtcdAdapter {
 
 /** The credentials with which the call began are no longer valid. */
 function revoke(stream: ServerHttp2Stream): void {
+  // The client may ignore the status and send further requests.
+  stream.removeAllListeners('data');
+  // A stream with responses is closed after its trailers.
+  if (!stream.headersSent) setImmediate(() => stream.close());
   refuse(stream, etcdError('invalidToken'));
 }
 

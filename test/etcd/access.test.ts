@@ -105,3 +105,26 @@ test('an open watch ends when the rules no longer allow it', async () => {
     { audit: 'refused', caller: 'token:watcher', operation: 'watch', keys: ['app/watched'] },
   ]);
 });
+
+test('calls that began before their token was revoked have no effect afterwards', async () => {
+  await node.call('ops', 'Lease/LeaseGrant', { 1: 120, 2: 1 });
+  await node.call('former', 'Lease/LeaseGrant', { 1: 120, 2: 2 });
+  await node.call('ops', 'v3lockpb.Lock/Lock', { 1: 'app/lock', 2: 1 });
+  // The client holds back the requests of these two calls.
+  const put = node.open('former', 'KV/Put');
+  const renewals = node.open('former', 'Lease/LeaseKeepAlive');
+  const lock = node.open('former', 'v3lockpb.Lock/Lock').send({ 1: 'app/lock', 2: 2 });
+  await node.trailUntil('app/lock/2');
+
+  await node.setTokens(TOKENS.filter((each) => each !== 'former'));
+  expect(await renewals.status).toBe(REVOKED);
+  expect(await put.end({ 1: 'app/late' })).toBe(REVOKED);
+  expect(await lock.status).toBe(REVOKED);
+  await Promise.all([put.closed, renewals.closed, lock.closed]);
+  // The node removes the waiting client from the line of the lock.
+  expect(await node.trailUntil('app/lock/2')).toContainEqual(
+    expect.objectContaining({ audit: 'write', caller: 'token:former', outcome: 'applied' }),
+  );
+  const late = await node.http('ops', '/v3/kv/range', { key: base64('app/late') });
+  expect(JSON.parse(late.text)).not.toHaveProperty('kvs');
+});
