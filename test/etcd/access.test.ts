@@ -128,3 +128,16 @@ test('calls that began before their token was revoked have no effect afterwards'
   const late = await node.http('ops', '/v3/kv/range', { key: base64('app/late') });
   expect(JSON.parse(late.text)).not.toHaveProperty('kvs');
 });
+
+test('a snapshot that its client has cancelled is not a backup', async () => {
+  const backupRecords = async (): Promise<string> => (await node.http('ops', '/v1/kv/?prefix=~backup/')).text;
+  // With this window the node cannot send any part of the snapshot.
+  const session = node.connect({ initialWindowSize: 0 });
+  await once(session, 'localSettings');
+  const before = await backupRecords();
+  const { stream } = node.open('ops', 'Maintenance/Snapshot', session).send({});
+  await once(stream, 'response');
+  stream.close(constants.NGHTTP2_CANCEL);
+  expect(await node.trailUntil('snapshot')).toMatchObject([{ outcome: 'unknown', code: 'ABORTED' }]);
+  expect(await backupRecords()).toBe(before);
+});

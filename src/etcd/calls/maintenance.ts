@@ -92,6 +92,8 @@ export async function snapshot(
   const version = ETCD_VERSION.etcdserver;
   await call.actions().saveSnapshot(SNAPSHOT_TIMEOUT_MS, async (blob, remaining) => {
     await send({ blob, remaining_bytes: remaining, version });
+    // `send` also resolves if the client has gone. The snapshot must then not count as a backup.
+    call.signal.throwIfAborted();
   });
 }
 
