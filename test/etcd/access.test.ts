@@ -141,3 +141,12 @@ test('a snapshot that its client has cancelled is not a backup', async () => {
   expect(await node.trailUntil('snapshot')).toMatchObject([{ outcome: 'unknown', code: 'ABORTED' }]);
   expect(await backupRecords()).toBe(before);
 });
+
+test('behind a proxy, the trail has the address of each client that uses a token', async () => {
+  const addresses = ['10.0.0.7', '10.0.0.8'];
+  for (const address of addresses)
+    await node.http('app', '/v3/kv/put', { key: base64(`app/${address}`) }, { 'x-forwarded-for': address });
+  expect(await node.trailUntil('app/10.0.0.8')).toMatchObject(
+    addresses.map((address) => ({ caller: 'token:app', address })),
+  );
+});

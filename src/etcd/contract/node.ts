@@ -62,6 +62,7 @@ export interface ClusterActions {
 /** The sender of a call, as for every other request. */
 export interface Sender {
   readonly caller: string;
+  readonly address: string;
   /** Makes the socket a client connection of this sender to the node. */
   readonly connect: (socket: FrameSocket) => void;
   readonly actions: () => ClusterActions;

@@ -1,10 +1,12 @@
-/** The links of etcd clients: one for each connection and caller. */
+/** The links of etcd clients: one for each connection, caller and address. */
 import type { Socket } from 'node:net';
 import type { LocalSocket } from './local-socket.ts';
 import { NodeLink } from './node-link.ts';
 
 interface Connecting {
   readonly caller: string;
+  /** For the audit trail. Behind a proxy, clients with the same token may share a connection. */
+  readonly address?: string;
   /** Makes the socket a client connection to the node. */
   readonly connect: (socket: LocalSocket) => void;
 }
@@ -16,26 +18,27 @@ interface Connecting {
 const LINKS_MAX = 256;
 
 export class Links {
-  /** By connection, and then by caller. */
+  /** By connection, and then by caller and address. */
   readonly #links = new Map<Socket, Map<string, NodeLink>>();
 
-  of(socket: Socket, { caller, connect }: Connecting): NodeLink {
+  of(socket: Socket, { caller, address = '', connect }: Connecting): NodeLink {
+    const sender = `${caller} ${address}`;
     const links = this.#links.get(socket) ?? this.#follow(socket);
-    const known = links.get(caller);
+    const known = links.get(sender);
     if (known !== undefined) {
       if (links.size > 1) {
-        links.delete(caller);
-        links.set(caller, known);
+        links.delete(sender);
+        links.set(sender, known);
       }
       return known;
     }
     if (links.size >= LINKS_MAX) closeIdle(links);
     const link = new NodeLink(connect);
-    links.set(caller, link);
+    links.set(sender, link);
     // The answers that the client has not taken are freed only with its connection.
     link.socket.once('terminated', () => socket.destroy());
     link.socket.once('close', () => {
-      if (links.get(caller) === link) links.delete(caller);
+      if (links.get(sender) === link) links.delete(sender);
     });
     return link;
   }

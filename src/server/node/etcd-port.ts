@@ -65,6 +65,7 @@ export class EtcdPort implements EtcdNode {
   #sender(caller: ClientCaller, address: string): Sender {
     return {
       caller,
+      address,
       connect: (local) => this.#owner.accept(local, caller, address),
       actions: () => actionsOf(this.#owner.askedBy(caller, address)),
     };
