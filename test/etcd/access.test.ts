@@ -106,6 +106,21 @@ test('an open watch ends when the rules no longer allow it', async () => {
   ]);
 });
 
+test('actions on the cluster need their right, and are in the trail', async () => {
+  for (const [method, request] of ON_THE_CLUSTER)
+    expect(await node.call('writer', method, request), method).toBe(DENIED);
+  expect(await node.call('ops', 'KV/Compact', { 1: 1 })).toBe('OK');
+  expect(await node.call('ops', 'Maintenance/Snapshot')).toBe('OK');
+  expect(await node.call('ops', 'Cluster/MemberAdd', { 1: 'https://n9@10.0.0.9:7401' })).toBe('OK');
+  const done = { audit: 'admin', caller: 'token:ops', address: '127.0.0.1' };
+  expect(await node.trailUntil('add n9')).toMatchObject([
+    ...ON_THE_CLUSTER.map(([, , operation]) => ({ audit: 'refused', caller: 'token:writer', operation })),
+    { ...done, operation: 'compact', outcome: 'applied' },
+    { ...done, operation: 'snapshot', outcome: 'applied' },
+    { ...done, operation: 'members', target: 'add n9', outcome: 'applied' },
+  ]);
+});
+
 test('calls that began before their token was revoked have no effect afterwards', async () => {
   await node.call('ops', 'Lease/LeaseGrant', { 1: 120, 2: 1 });
   await node.call('former', 'Lease/LeaseGrant', { 1: 120, 2: 2 });

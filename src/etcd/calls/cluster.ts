@@ -26,6 +26,7 @@ export async function addMember(
   { peerURLs }: MessageOf<typeof schema.MemberAddRequest>,
   call: Call,
 ): Promise<Draft<MessageOf<typeof schema.MemberAddResponse>>> {
+  call.actions().administer('members');
   const [url = ''] = peerURLs;
   const name = nameIn(url);
   const { members } = call.node.cluster();
@@ -41,6 +42,7 @@ export async function removeMember(
   { ID: id }: MessageOf<typeof schema.MemberIdRequest>,
   call: Call,
 ): Promise<Members> {
+  call.actions().administer('members');
   const { name } = memberIn(call, id);
   await asLeader(call, async (actions) => await actions.removeMember(name));
   return membersOf(
@@ -54,6 +56,7 @@ export async function updateMember(
   { ID: id, peerURLs }: MessageOf<typeof schema.MemberUpdateRequest>,
   call: Call,
 ): Promise<Members> {
+  call.actions().administer('members');
   const { name, peerUrl } = memberIn(call, id);
   if (peerURLs.length === 1 && peerURLs[0] === peerUrl) return membersOf(call, call.node.cluster().members);
   const message = `etcdserver: ${name} tells the others its address itself: start it with the new one`;
@@ -65,6 +68,7 @@ export async function promoteMember(
   { ID: id }: MessageOf<typeof schema.MemberIdRequest>,
   call: Call,
 ): Promise<Members> {
+  call.actions().administer('members');
   throw etcdError(memberIn(call, id).isLearner ? 'learnerNotReady' : 'notLearner');
 }
 

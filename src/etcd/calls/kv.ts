@@ -89,6 +89,7 @@ export async function compact(
   { revision }: MessageOf<typeof CompactionRequest>,
   call: Call,
 ): Promise<Draft<MessageOf<typeof CompactionResponse>>> {
+  call.actions().administer('compact');
   if (revision <= 0) throw etcdError('compacted');
   // Quorate also compacts to the next revision.
   await new Snapshot(call, { at: revision, isSerializable: false }).check();

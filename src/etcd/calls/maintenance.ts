@@ -101,6 +101,7 @@ export async function moveLeader(
   { targetID }: MessageOf<typeof schema.MoveLeaderRequest>,
   call: Call,
 ): Promise<Draft<MessageOf<typeof schema.HeaderResponse>>> {
+  call.actions().administer('transfer');
   const { leader, members } = call.node.cluster();
   if (leader !== call.node.identity().memberId) throw etcdError('notLeader');
   const target = members.find(({ id }) => id === targetID);

@@ -42,12 +42,14 @@ export interface EtcdMember {
 }
 
 /**
- * Actions on the node or the cluster. Each needs a right of the caller, and all but the first are recorded in the audit
- * trail. They throw or reject with a `QuorateError`.
+ * Actions on the node or the cluster. Each needs a right of the caller, and refusals and changes are recorded in the
+ * audit trail. They throw or reject with a `QuorateError`.
  */
 export interface ClusterActions {
   /** Throws if the caller may not see the state of the node. */
   observe(method: string): void;
+  /** Throws if the caller lacks the right `all`. Called first, so that no other error hides a refusal. */
+  administer(operation: 'compact' | 'members' | 'transfer'): void;
   /** Only on the leader, as the next two. */
   transfer(to: string): Promise<void>;
   addMember(name: string): Promise<void>;

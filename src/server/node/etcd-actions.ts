@@ -18,6 +18,7 @@ export function actionsOf(node: HttpNode): ClusterActions {
   };
   return {
     observe: (method) => node.require({ right: 'observe' }, method),
+    administer: (operation) => node.require(ALL, operation),
     transfer: async (to) => {
       node.require(ALL, 'transfer');
       await audited(node, 'transfer', to, async () => {
