@@ -121,6 +121,24 @@ test('actions on the cluster need their right, and are in the trail', async () =
   ]);
 });
 
+test('calls without a token and failed logins are refused, counted and in the trail', async () => {
+  expect(await node.call(null, 'grpc.health.v1.Health/Check')).toBe('OK');
+  expect(await node.call(null, 'Auth/Authenticate', { 1: 'app', 2: tokenOf('app') })).toBe('OK');
+  expect(await node.call(null, 'Cluster/MemberList')).toMatch(/needs a client certificate/u);
+  expect(await node.http(null, '/v3/kv/range', { key: base64('app/a') })).toMatchObject({ status: 401 });
+  expect(await node.call(null, 'Auth/Authenticate', { 1: 'ops', 2: tokenOf('app') })).toMatch(/failed/u);
+  const guess = { name: 'secret', password: 'secret' };
+  expect(await node.http(null, '/v3/auth/authenticate', guess)).toMatchObject({ status: 400 });
+  await node.call('app', 'KV/Put', { 1: 'app/last' });
+
+  const trail = await node.trailUntil('app/last');
+  const refused = { audit: 'refused', caller: 'address:127.0.0.1', code: 'UNAUTHENTICATED' };
+  expect(trail).toMatchObject([refused, refused, refused, refused, { audit: 'write' }]);
+  expect(JSON.stringify(trail)).not.toContain('secret');
+  const status = await node.http('ops', '/v1/status');
+  expect(JSON.parse(status.text)).toMatchObject({ unauthenticated: { none: 2, token: 2 } });
+});
+
 test('calls that began before their token was revoked have no effect afterwards', async () => {
   await node.call('ops', 'Lease/LeaseGrant', { 1: 120, 2: 1 });
   await node.call('former', 'Lease/LeaseGrant', { 1: 120, 2: 2 });
@@ -145,22 +163,24 @@ test('calls that began before their token was revoked have no effect afterwards'
 });
 
 test('a snapshot that its client has cancelled is not a backup', async () => {
-  const backupRecords = async (): Promise<string> => (await node.http('ops', '/v1/kv/?prefix=~backup/')).text;
+  const backupRecords = async (): Promise<unknown> =>
+    JSON.parse((await node.http('ops', '/v1/kv/?prefix=~backup/')).text).records;
   // With this window the node cannot send any part of the snapshot.
   const session = node.connect({ initialWindowSize: 0 });
   await once(session, 'localSettings');
   const before = await backupRecords();
+  expect(before).toBeInstanceOf(Array);
   const { stream } = node.open('ops', 'Maintenance/Snapshot', session).send({});
   await once(stream, 'response');
   stream.close(constants.NGHTTP2_CANCEL);
   expect(await node.trailUntil('snapshot')).toMatchObject([{ outcome: 'unknown', code: 'ABORTED' }]);
-  expect(await backupRecords()).toBe(before);
+  expect(await backupRecords()).toEqual(before);
 });
 
 test('behind a proxy, the trail has the address of each client that uses a token', async () => {
   const addresses = ['10.0.0.7', '10.0.0.8'];
   for (const address of addresses)
-    await node.http('app', '/v3/kv/put', { key: base64(`app/${address}`) }, { 'x-forwarded-for': address });
+    await node.http('app', '/v3/kv/put', { key: base64(`app/${address}`) }, address);
   expect(await node.trailUntil('app/10.0.0.8')).toMatchObject(
     addresses.map((address) => ({ caller: 'token:app', address })),
   );

@@ -11,9 +11,8 @@ export async function authenticate(
   { name, password }: MessageOf<typeof schema.AuthenticateRequest>,
   call: Call,
 ): Promise<Draft<MessageOf<typeof schema.AuthenticateResponse>>> {
-  const { ownerOfToken } = call.node;
-  if (ownerOfToken === undefined) throw etcdError('authNotEnabled');
-  if (name === '' || ownerOfToken(password) !== name) throw etcdError('authFailed');
+  if (!call.node.needsCredentials) throw etcdError('authNotEnabled');
+  if (!call.actions().logIn(name, password)) throw etcdError('authFailed');
   return { header: headerOf(call, call.node.cluster()), token: password };
 }
 
@@ -21,7 +20,7 @@ export async function authStatus(
   _: unknown,
   call: Call,
 ): Promise<Draft<MessageOf<typeof schema.AuthStatusResponse>>> {
-  const enabled = call.node.ownerOfToken !== undefined;
+  const enabled = call.node.needsCredentials;
   return { header: headerOf(call, call.node.cluster()), enabled, authRevision: 1 };
 }
 

@@ -9,8 +9,8 @@ export interface EtcdNode {
   cluster(): EtcdCluster;
   /** Returns the number that a node with this name has, or will have. */
   memberNumber(name: string): bigint;
-  /** Returns the name of an access token, or null if it is unknown. Missing if clients need no credentials. */
-  readonly ownerOfToken?: ((token: string) => string | null) | undefined;
+  /** Whether clients need a certificate or an access token. */
+  readonly needsCredentials: boolean;
 }
 
 /** What this node knows of its cluster. */
@@ -42,10 +42,12 @@ export interface EtcdMember {
 }
 
 /**
- * Actions on the node or the cluster. Each needs a right of the caller, and refusals and changes are recorded in the
- * audit trail. They throw or reject with a `QuorateError`.
+ * Actions on the node or the cluster. Refusals and changes are recorded in the audit trail. All but `logIn` need a
+ * right of the caller, and throw or reject with a `QuorateError`.
  */
 export interface ClusterActions {
+  /** Returns true if the access token has this name. */
+  logIn(name: string, token: string): boolean;
   /** Throws if the caller may not see the state of the node. */
   observe(method: string): void;
   /** Throws if the caller lacks the right `all`. Called first, so that no other error hides a refusal. */

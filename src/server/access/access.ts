@@ -177,7 +177,13 @@ export class Access {
     return name === null ? null : callerNamed('token', name);
   }
 
-  readonly ownerOfToken = (token: string): string | null => this.#tokenFile.value.holderOf(token);
+  /** Returns true if the token has this name. Otherwise the attempt is recorded like a request with an unknown token. */
+  readonly logIn = (name: string, token: string, address: string): boolean => {
+    if (this.#tokenFile.value.holderOf(token) === name) return true;
+    // The name is not logged, because a user may have entered the token in its place.
+    this.#recordRefusal('token', address, 'a client of etcd sent a wrong user or password');
+    return false;
+  };
 
   refusalOfClient(request: AnyRequest, wants: 'answer' | 'webSocket'): HttpRefusal | null {
     if (this.callerOf(request) !== null) return null;
@@ -214,7 +220,11 @@ export class Access {
         : this.#certificateOf(request).kind === 'none'
           ? 'none'
           : 'certificate';
-    const address = this.#proxies.addressOf(request);
+    this.#recordRefusal(credential, this.#proxies.addressOf(request), message);
+    return { status: 401, code: 'UNAUTHENTICATED', message };
+  }
+
+  #recordRefusal(credential: Credential, address: string, message: string): void {
     this.#unauthenticated.take(credential, address, message);
     this.#audit?.record({
       audit: 'refused',
@@ -224,7 +234,6 @@ export class Access {
       outcome: 'not-applied',
       code: 'UNAUTHENTICATED',
     });
-    return { status: 401, code: 'UNAUTHENTICATED', message };
   }
 
   /** Checks the files regularly until `stop`. `renewed` is called after a change, and when a client's certificate has ended. */

@@ -40,8 +40,8 @@ export interface NodeHost {
   readonly certificateValidMs?: () => Millis;
   /** The number of refused requests for each kind of credential. */
   readonly unauthenticated?: () => ReadonlyMap<string, number>;
-  /** Returns the name of the access token, or null if it is unknown. Missing without TLS. */
-  readonly ownerOfToken?: (token: string) => string | null;
+  /** Returns true if the access token has this name, and records a failed attempt. Missing without TLS. */
+  readonly logIn?: (name: string, token: string, address: string) => boolean;
   /** Missing if there are no access rules. Then every caller may do everything. */
   readonly rules?: RulesSource;
   /** Without it, nothing is recorded. */

@@ -11,7 +11,7 @@ import { atMinimumPace, saveBackup } from '../http/serve-backup.ts';
 
 const ALL: Need = { right: 'all' };
 
-export function actionsOf(node: HttpNode): ClusterActions {
+export function actionsOf(node: HttpNode): Omit<ClusterActions, 'logIn'> {
   const change = async (wish: MemberWish): Promise<void> => {
     node.require(ALL, 'members');
     await audited(node, 'members', `${wish.type} ${wish.id}`, () => void node.changeMembers(wish));

@@ -15,7 +15,7 @@ export interface EtcdOwner {
   /** Accepts a client connection within the process. */
   readonly accept: ListenerHandlers['onClient'];
   readonly askedBy: (caller: ClientCaller, address: string) => HttpNode;
-  readonly ownerOfToken: NodeHost['ownerOfToken'];
+  readonly logIn: NodeHost['logIn'];
   readonly requestBytesMax: number;
   readonly clock: Pick<HostClock, 'schedule'>;
   /** Whether the ports use TLS. */
@@ -67,7 +67,10 @@ export class EtcdPort implements EtcdNode {
       caller,
       address,
       connect: (local) => this.#owner.accept(local, caller, address),
-      actions: () => actionsOf(this.#owner.askedBy(caller, address)),
+      actions: () => ({
+        ...actionsOf(this.#owner.askedBy(caller, address)),
+        logIn: (name, token) => this.#owner.logIn?.(name, token, address) ?? false,
+      }),
     };
   }
 
@@ -93,8 +96,8 @@ export class EtcdPort implements EtcdNode {
     return memberNumber(this.#owner.status().clusterId, name);
   }
 
-  get ownerOfToken(): EtcdNode['ownerOfToken'] {
-    return this.#owner.ownerOfToken;
+  get needsCredentials(): boolean {
+    return this.#owner.logIn !== undefined;
   }
 
   cluster(): EtcdCluster {

@@ -74,6 +74,6 @@ export function behindTls(access: Access): NodeHost {
     dialPeer: access.dialPeer,
     certificateValidMs: access.validMs,
     unauthenticated: access.unauthenticated,
-    ownerOfToken: access.ownerOfToken,
+    logIn: access.logIn,
   };
 }

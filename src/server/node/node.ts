@@ -103,7 +103,7 @@ export class RunningNode {
     this.#etcd = new EtcdPort({
       accept: (...client) => this.#accept(...client),
       askedBy: (...from) => this.#http.askedBy(...from),
-      ownerOfToken: host.ownerOfToken,
+      logIn: host.logIn,
       clock: host.clock,
       isSecure: (settings.tls ?? null) !== null,
       requestBytesMax: limits.requestBytesMax,

@@ -85,8 +85,8 @@ export class SecuredNode implements AsyncDisposable {
   readonly #cluster: LocalCluster;
   readonly #ca: Buffer;
   readonly #sessions: ClientHttp2Session[] = [];
-  /** All JSON requests share one connection, as behind a proxy. */
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  /** The requests of the proxy share one connection. */
+  readonly #proxy = new Agent({ keepAlive: true, maxSockets: 1 });
   /** The number of records that `trailUntil` has returned. */
   #seen = 0;
 
@@ -163,20 +163,22 @@ export class SecuredNode implements AsyncDisposable {
     return await this.open(holder, method).end(fields);
   }
 
-  /** Sends a request over HTTP/1.1: a POST to the JSON gateway, or a GET if there is no body. */
+  /**
+   * Sends a request over HTTP/1.1: a POST to the JSON gateway, or a GET if there is no body. With `client`, it is sent as
+   * by a proxy for that address.
+   */
   async http(
     holder: Holder | null,
     where: string,
     body?: object,
-    more: OutgoingHttpHeaders = {},
+    client?: string,
   ): Promise<{ readonly status: number | undefined; readonly text: string }> {
-    const headers = { ...more, ...(holder === null ? {} : { authorization: tokenOf(holder) }) };
-    const options = {
-      method: body === undefined ? 'GET' : 'POST',
-      ca: this.#ca,
-      agent: this.#agent,
-      headers,
+    const headers = {
+      ...(holder === null ? {} : { authorization: tokenOf(holder) }),
+      ...(client === undefined ? {} : { 'x-forwarded-for': client }),
     };
+    const agent = client === undefined ? false : this.#proxy;
+    const options = { method: body === undefined ? 'GET' : 'POST', ca: this.#ca, agent, headers };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(`${this.#url}${where}`, options, resolve).on('error', reject).end(JSON.stringify(body));
     });
@@ -201,7 +203,7 @@ export class SecuredNode implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const session of this.#sessions) session.destroy();
-    this.#agent.destroy();
+    this.#proxy.destroy();
     await this.#cluster.dispose();
   }
 }
