@@ -1,0 +1,202 @@
+/**
+ * Two nodes differ only in data that the rules hide from a caller. The caller sends both the same messages, and must get
+ * the same answers and events. Unlike in authorization.property.test.ts, the real loop decides what is allowed, and the
+ * test knows the meaning of each rule without the code that it tests.
+ */
+import { deepStrictEqual } from 'node:assert';
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { AnyQuery, Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation.ts';
+import { keyText } from '../../../src/kv/tables/key-text.ts';
+import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
+import type { ClientMessage, ServerMessage } from '../../../src/wire/client-protocol.ts';
+import { lineOf, ticketKey } from '../../../src/wire/lines.ts';
+import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { Bench } from '../../unit/server/loop-bench.ts';
+import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
+
+/** The connections of `token:1` and `token:2`. The second may do everything. */
+const APP = 1;
+const OPS = 2;
+const NOW = 600;
+const LEASE_OF_OPS = 1n;
+const NONE = /(?!)/u;
+
+interface Form {
+  readonly rights: string;
+  readonly readable: RegExp;
+  readonly writable: RegExp;
+}
+
+const FORMS: readonly Form[] = [
+  { rights: 'read a* read b', readable: /^(?:a|b$)/u, writable: NONE },
+  { rights: 'readwrite a* write b*', readable: /^a/u, writable: /^[ab]/u },
+  { rights: 'readwrite "a"* readwrite b* read b64:gA==*', readable: /^[ab\x80]/u, writable: /^[ab]/u },
+  { rights: 'lock a readwrite ab', readable: /^(?:~lock\/a#|ab$)/u, writable: /^(?:~lock\/a#|ab$)/u },
+  { rights: 'queue a* read b*', readable: /^(?:~queue\/a|b)/u, writable: /^~queue\/a/u },
+];
+
+const anyLine = fc
+  .tuple(fc.constantFrom('lock', 'queue'), fc.constantFrom('a', 'ab', 'b'))
+  .map(([kind, name]) => lineOf(kind, name));
+/** Revision 1 is before all writes, so a later ticket never has this key. */
+const anyStoredKey = fc.oneof(
+  { weight: 3, arbitrary: anyKey },
+  { weight: 1, arbitrary: anyLine.map((line) => ticketKey(line, 1)) },
+);
+const revision = fc.nat({ max: 12 });
+const anyGet = fc.record({ type: fc.constant('get'), keys: fc.array(anyStoredKey, { maxLength: 2 }) });
+const anyFilter = fc.record({
+  minModRevision: revision,
+  maxModRevision: revision,
+  minCreateRevision: revision,
+  maxCreateRevision: revision,
+});
+
+const anyQuery: fc.Arbitrary<AnyQuery> = fc.oneof(
+  anyGet,
+  anyScan,
+  anyReadTxn,
+  fc.record({
+    type: fc.constant('past'),
+    revision,
+    read: fc.oneof(anyGet, anyScan),
+    filter: fc.option(anyFilter, { nil: undefined }),
+  }),
+  fc.record({ type: fc.constant('fenceVerify'), line: anyLine, token: revision }),
+  fc.record({ type: fc.constant('leaseInspect'), id: fc.constantFrom(...LEASES) }),
+  fc.record({ type: fc.constantFrom('leaseList', 'sessionList'), after: fc.constant(null), limit: revision }),
+);
+
+function put(key: Bytes, value: Bytes, more: { lease?: bigint; ticket?: true } = {}): Operation {
+  return { type: 'put', key, value, conditions: [], returnPrevious: false, ...more };
+}
+
+function write(id: number, operation: Operation, session = 0n): ClientMessage {
+  const sequence = session === 0n ? 0 : 1;
+  return { type: 'write', id, timeoutMs: 5_000, session, sequence, operation: encodeOperation(operation) };
+}
+
+/** Makes a message. `session` belongs to the other caller, and its first reply contains all keys. */
+type Ask = (id: number, session: bigint) => ClientMessage;
+
+const IN_SESSION: readonly Ask[] = [
+  (id, session) => write(id, { type: 'resolve', session, sequence: 1 }),
+  (id, session) => write(id, { type: 'leaseRenew', ids: [] }, session),
+];
+
+const anyAsk: fc.Arbitrary<Ask> = fc.oneof(
+  { weight: 4, arbitrary: anyOperation.map<Ask>((operation) => (id) => write(id, operation)) },
+  anyLine.map<Ask>((line) => (id) => write(id, put(line, Uint8Array.of(), { ticket: true }))),
+  {
+    weight: 5,
+    arbitrary: anyQuery.map<Ask>((query) => (id) => ({
+      type: 'read',
+      id,
+      timeoutMs: 5_000,
+      level: 'local',
+      minRevision: 0,
+      query,
+    })),
+  },
+  {
+    weight: 2,
+    arbitrary: fc
+      .record({ range: anyRange, from: fc.integer({ min: 1, max: 20 }), previous: fc.boolean() })
+      .map<Ask>((watch) => (id) => ({
+        type: 'watch',
+        id,
+        ...watch,
+        filter: 'all',
+        progressMs: 0,
+        creditBytes: 1 << 20,
+      })),
+  },
+  fc.constantFrom(...IN_SESSION),
+);
+
+class Node {
+  readonly #bench: Bench;
+  #id = 0;
+
+  constructor({ rights }: Form) {
+    const rules = AccessRules.parse(`token:${APP} ${rights}\ntoken:${OPS} all`, 'rules');
+    this.#bench = new Bench(['n1'], { rules, stepsPerTurn: 10_000 });
+    this.#bench.settle(NOW);
+    this.#bench.connect(OPS);
+    this.send(OPS, (id) => write(id, { type: 'leaseGrant', id: LEASE_OF_OPS, ttlMs: 10_000 }));
+  }
+
+  /** Returns all that the node sends because of the message. */
+  send(connection: number, message: (id: number) => ClientMessage): readonly ServerMessage[] {
+    this.#id += 1;
+    this.#bench.say(message(this.#id), NOW, connection);
+    for (let turns = 0; turns < 3; turns += 1) this.#bench.settle(NOW);
+    return this.#bench.toClient.splice(0);
+  }
+
+  /** Returns the id of a new session of the other caller. */
+  sessionWithAllKeys(): bigint {
+    const [opened] = this.send(OPS, (id) => write(id, { type: 'sessionOpen', ttlMs: 10_000 }));
+    if (opened?.type !== 'written' || opened.reply.type !== 'sessionOpen') expect.unreachable('it is open');
+    const { session } = opened.reply;
+    this.send(OPS, (id) => write(id, { type: 'txn', when: [], do: [ALL], otherwise: [] }, session));
+    return session;
+  }
+
+  records(): readonly KvRecord[] {
+    const result = this.#bench.machine.query(ALL, { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 });
+    return result.type === 'scan' ? result.records : expect.unreachable('a scan returns records');
+  }
+}
+
+const ALL = {
+  type: 'scan',
+  range: { start: Uint8Array.of(), end: Uint8Array.of() },
+  limit: 0,
+  reverse: false,
+  keysOnly: false,
+  countOnly: false,
+} as const;
+
+/** Writes a key on each node, and returns the messages of each. A caller may learn whether a key that it can write exists. */
+function putOnBoth(nodes: readonly Node[], form: Form, keys: readonly [Bytes, Bytes]): readonly unknown[] {
+  const isAmong = (pattern: RegExp): boolean => keys.some((key) => pattern.test(keyText(key)));
+  return nodes.map((node, at) => {
+    const key = at === 0 || isAmong(form.readable) || isAmong(form.writable) ? keys[0] : keys[1];
+    const value = Uint8Array.of(form.readable.test(keyText(key)) ? 0 : at);
+    const lease = form.writable.test(keyText(key)) ? 0n : LEASE_OF_OPS;
+    return node.send(OPS, (id) => write(id, put(key, value, { lease })));
+  });
+}
+
+test('no message to a caller depends on hidden keys, and it changes only the keys that it may write', () => {
+  const anyKeys = fc.tuple(anyStoredKey, anyStoredKey);
+  const seen = new Set<string>();
+  fc.assert(
+    fc.property(
+      fc.constantFrom(...FORMS),
+      fc.array(anyKeys, { minLength: 6, maxLength: 10 }),
+      fc.array(fc.tuple(anyAsk, anyKeys), { minLength: 10, maxLength: 20 }),
+      (form, before, steps) => {
+        const nodes = [new Node(form), new Node(form)];
+        for (const keys of before) putOnBoth(nodes, form, keys);
+        const [session = 0n] = nodes.map((node) => node.sessionWithAllKeys());
+        const unwritable = (): unknown =>
+          nodes.map((node) => node.records().filter(({ key }) => !form.writable.test(keyText(key))));
+        for (const [ask, keys] of steps) {
+          const kept = unwritable();
+          const [one = [], other] = nodes.map((node) => node.send(APP, (id) => ask(id, session)));
+          deepStrictEqual(one, other);
+          deepStrictEqual(unwritable(), kept);
+          for (const { type } of one) seen.add(type);
+          // Open watches of the caller get events for these writes.
+          const [first, second] = putOnBoth(nodes, form, keys);
+          deepStrictEqual(first, second);
+        }
+      },
+    ),
+    { numRuns: 100 },
+  );
+  expect([...seen]).toEqual(expect.arrayContaining(['written', 'answer', 'events', 'failed']));
+});
