@@ -1,6 +1,6 @@
 /**
- * The rights that each request needs. A request that returns something about a key needs the right to read it, also if
- * that is only whether the key exists:
+ * The rights that each request needs. A request that returns something about a key needs the right to read it. Only
+ * whether a key exists is also told to a caller that may write it (SECURITY.md):
  *
  *   put with a condition              write and read: a CONFLICT returns the present record
  *   put of a ticket                   write on all keys that begin with the given one
