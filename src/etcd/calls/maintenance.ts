@@ -92,6 +92,8 @@ export async function snapshot(
   const version = ETCD_VERSION.etcdserver;
   await call.actions().saveSnapshot(SNAPSHOT_TIMEOUT_MS, async (blob, remaining) => {
     await send({ blob, remaining_bytes: remaining, version });
+    // `send` also resolves if the client has gone. The snapshot must then not count as a backup.
+    call.signal.throwIfAborted();
   });
 }
 
@@ -99,6 +101,7 @@ export async function moveLeader(
   { targetID }: MessageOf<typeof schema.MoveLeaderRequest>,
   call: Call,
 ): Promise<Draft<MessageOf<typeof schema.HeaderResponse>>> {
+  call.actions().administer('transfer');
   const { leader, members } = call.node.cluster();
   if (leader !== call.node.identity().memberId) throw etcdError('notLeader');
   const target = members.find(({ id }) => id === targetID);

@@ -11,13 +11,14 @@ import { atMinimumPace, saveBackup } from '../http/serve-backup.ts';
 
 const ALL: Need = { right: 'all' };
 
-export function actionsOf(node: HttpNode): ClusterActions {
+export function actionsOf(node: HttpNode): Omit<ClusterActions, 'logIn'> {
   const change = async (wish: MemberWish): Promise<void> => {
     node.require(ALL, 'members');
     await audited(node, 'members', `${wish.type} ${wish.id}`, () => void node.changeMembers(wish));
   };
   return {
     observe: (method) => node.require({ right: 'observe' }, method),
+    administer: (operation) => node.require(ALL, operation),
     transfer: async (to) => {
       node.require(ALL, 'transfer');
       await audited(node, 'transfer', to, async () => {
