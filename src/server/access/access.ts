@@ -2,10 +2,10 @@
  * Authenticates nodes and clients over TLS, and provides this node's own certificate. The files are read again while
  * the ports are open, so a certificate is renewed by replacing its file.
  *
- *   nodes     need a node certificate, and may act only as the node that it names
- *   clients   need another certificate of the CA, or a token
- *   anyone    may request the health checks and the dashboard. Load balancers have no credentials, and the dashboard shows
- *             nothing before the user has entered a token
+ *   nodes     need a node certificate, and may act only as the node that the certificate names
+ *   clients   need a client certificate of the same CA, or an access token
+ *   anyone    may request the health checks and the dashboard. Load balancers have no credentials, and the dashboard
+ *             shows nothing before the user has entered a token
  */
 import type { IncomingMessage } from 'node:http';
 import path from 'node:path';
@@ -34,7 +34,7 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
   '/leader',
   '/health',
   '/version',
-  // Clients of etcd get their token here.
+  // etcd clients request their token at these paths, so the paths must work without a token.
   '/v3/auth/authenticate',
   '/v3beta/auth/authenticate',
   '/etcdserverpb.Auth/Authenticate',
@@ -46,7 +46,7 @@ export interface AccessSettings {
   readonly id: string;
   readonly tls: string;
   readonly accessTokens: string | null;
-  /** As for `Proxies`. @default none */
+  /** Addresses of trusted proxies, and networks in the form `10.0.0.0/8`. @default none */
   readonly trustedProxies?: readonly string[] | undefined;
 }
 
@@ -65,7 +65,7 @@ export class Access {
   readonly #tokenFile: FollowedFile<string, Tokens>;
   readonly #looks: RegularLooks;
   readonly #proxies: Proxies;
-  /** When the first certificate of a client ends, in milliseconds since 1970. */
+  /** The earliest expiry time of all accepted client certificates, in milliseconds since 1970. */
   #firstEndsAt = Number.POSITIVE_INFINITY;
 
   private constructor(
@@ -82,7 +82,7 @@ export class Access {
     this.#unauthenticated = new Unauthenticated(log);
     this.#keyFiles = keyFiles;
     this.#tokenFile = tokenFile;
-    // A token may have to be revoked, so tokens come first.
+    // The token file is checked first, so that reading the key files does not delay the revocation of a token.
     this.#looks = new RegularLooks([tokenFile, keyFiles]);
     this.#proxies = new Proxies(settings.trustedProxies ?? []);
     this.#dials = new SecureDials({
@@ -92,7 +92,7 @@ export class Access {
     this.#warnOfPublicKey();
   }
 
-  /** Rejects with CONFIG_INVALID. */
+  /** Reads the certificates and the access tokens. Rejects with CONFIG_INVALID if a file cannot be used. */
   static async open(
     settings: AccessSettings,
     log: Logger,
@@ -135,10 +135,10 @@ export class Access {
     return this.#dials.dial;
   }
 
-  /** How long the node's certificate is still valid. */
+  /** Returns the milliseconds until the node's certificate or its CA expires. */
   readonly validMs = (): number => Math.max(0, this.#keys.endsAt - Date.now());
 
-  /** The number of refused requests for each kind of credential. */
+  /** Returns the number of requests that failed authentication, by the kind of credential that they had. */
   readonly unauthenticated = (): ReadonlyMap<Credential, number> => this.#unauthenticated.counts;
 
   /** Returns true for a host name in the certificate of this node. */
@@ -159,7 +159,10 @@ export class Access {
     return this.#refuse(request, `a peer needs the certificate of its node; ${what}`);
   }
 
-  /** Returns null if the request has no accepted certificate or token. */
+  /**
+   * Returns the caller that the client certificate names, or else the access token. Returns null if the request has
+   * neither a valid certificate nor a valid token.
+   */
   callerOf(request: Pick<IncomingMessage, 'headers' | 'socket'>): ClientCaller | null {
     const shown = this.#clientCertificateOf(request);
     if (shown.kind === 'valid' && shown.node === null) {
@@ -182,7 +185,7 @@ export class Access {
   refusalOfClient(request: AnyRequest, wants: 'answer' | 'webSocket'): HttpRefusal | null {
     if (this.callerOf(request) !== null) return null;
     if (wants === 'answer' && OPEN_PATHS.has(new HttpTarget(request.url ?? '/').path)) return null;
-    // This is a browser's preflight request, which never has a token.
+    // An OPTIONS request is allowed: it is a browser's CORS preflight request, which never carries a token.
     if (wants === 'answer' && request.method === 'OPTIONS') return null;
     const token = tokenIn(request.headers) === null ? '' : ', and the access token is unknown';
     const shown = this.#clientCertificateOf(request);
@@ -200,7 +203,10 @@ export class Access {
     return this.#keys.trust.certificateOf(request);
   }
 
-  /** A certificate may end while its connection is open. That of a node then counts until its link ends: the cluster goes on. */
+  /**
+   * Like `#certificateOf`, but also refuses a client certificate that has expired since the connection was opened. A
+   * node certificate stays accepted until its connection closes, so that the cluster keeps working.
+   */
   #clientCertificateOf(request: Pick<IncomingMessage, 'socket'>): Shown {
     const shown = this.#certificateOf(request);
     const hasEnded = shown.kind === 'valid' && shown.node === null && shown.endsAt <= Date.now();
@@ -227,7 +233,10 @@ export class Access {
     return { status: 401, code: 'UNAUTHENTICATED', message };
   }
 
-  /** Checks the files regularly until `stop`. `renewed` is called after a change, and when a client's certificate has ended. */
+  /**
+   * Polls the certificate and token files until `stop`. Calls `renewed` after a file has changed, and when a client's
+   * certificate has expired.
+   */
   follow(clock: Pick<Clock, 'schedule'>, renewed: () => void): void {
     this.#tellOperators();
     this.#looks.follow(clock, (changed) => {
@@ -238,7 +247,7 @@ export class Access {
       }
       if (changed.has(this.#tokenFile)) this.#log.info({}, 'access tokens reloaded');
       const hasEnded = this.#firstEndsAt <= Date.now();
-      // `renewed` has all connections checked again, and with them the first end of those that stay.
+      // `renewed` authenticates all open connections again, which recomputes `#firstEndsAt` from the remaining ones.
       if (hasEnded) this.#firstEndsAt = Number.POSITIVE_INFINITY;
       if (changed.size > 0 || hasEnded) renewed();
       this.#tellOperators();
@@ -249,13 +258,16 @@ export class Access {
     this.#looks.stop();
   }
 
-  /** Logs certificates that end soon, and requests that were refused. */
+  /** Logs a warning if this node's certificate expires soon, and a summary of failed authentications. */
   #tellOperators(): void {
     this.#ending.look('this node or its CA', this.#keys.endsAt, Date.now());
     this.#unauthenticated.look();
   }
 
-  /** Kubernetes mounts secrets with these rights. There the container has no other users, so this is only a warning. */
+  /**
+   * Logs a warning if every user of the machine can read the private key. This is no error, because Kubernetes mounts
+   * secrets world-readable, and the container has no other users.
+   */
   #warnOfPublicKey(): void {
     if (!this.#keys.isKeyPublic) return;
     const file = path.join(this.#settings.tls, TLS_FILES.key);

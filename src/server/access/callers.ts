@@ -8,9 +8,9 @@
  *   a listed proxy without header     as for a client
  *
  * HAProxy writes the header with `option forwardfor`, nginx with `$proxy_add_x_forwarded_for`. Each proxy appends the
- * address from which it was reached. So the client is the last address that is not a listed proxy; the client itself
- * may have written the addresses before that. If all addresses are listed, for example as part of a network, it is the
- * first.
+ * address from which it was reached. So the client is the last address that is not a listed proxy; the client may have
+ * forged the addresses before that one. If all addresses in the header are listed proxies, for example because a whole
+ * network is listed, the client is the first address.
  */
 import type { IncomingMessage } from 'node:http';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
@@ -25,34 +25,40 @@ export class Callers {
   readonly #proxies: Proxies;
   readonly #known = new WeakMap<Request, ClientCaller>();
 
-  /** `proxies`: as for `Proxies`. */
+  /** `proxies` lists the trusted proxies: addresses, and networks in the form `10.0.0.0/8`. */
   constructor(access: Pick<Access, 'callerOf' | 'holderOf'> | null, proxies: readonly string[]) {
     this.#access = access;
     this.#proxies = new Proxies(proxies);
   }
 
-  /** Also remembers the caller for `hasChanged`. */
+  /** Returns the caller of the request, and remembers it for `hasChanged`. */
   of(request: Request): ClientCaller {
     const caller = this.#find(request);
     this.#known.set(request, caller);
     return caller;
   }
 
-  /** A client may have shown two credentials, one of which was revoked. Its connection is still that of the first. */
+  /**
+   * Returns true if the request now has a different caller than `of` returned. This happens if a client sent both a
+   * certificate and a token, and the certificate was revoked: its connection must not keep the certificate's rights.
+   */
   hasChanged(request: Request): boolean {
     const known = this.#known.get(request);
     return known !== undefined && known !== this.#find(request);
   }
 
   #find(request: Request): ClientCaller {
-    // If the header has no address, the client must not get the rights of the proxy's certificate.
+    // For a forwarded request only the token counts, even if `X-Forwarded-For` has no valid address. The client must
+    // not get the rights of the proxy's certificate.
     const named = this.#proxies.isForOthers(request)
       ? this.#access?.holderOf(request)
       : this.#access?.callerOf(request);
     return named ?? callerAt(this.addressOf(request));
   }
 
-  /** Returns the address of the client, for people: unlike in a caller, an IPv6 address is complete. */
+  /**
+   * Returns the client's IP address for logs. An IPv6 address is complete, whereas a caller has only its /64 network.
+   */
   addressOf(request: Request): string {
     return this.#proxies.addressOf(request);
   }

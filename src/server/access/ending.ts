@@ -1,9 +1,9 @@
-/** Logs certificates that have expired or soon will, each once a day, beginning 30 days before. */
+/** Logs a warning once a day for each certificate that expires within 30 days, and an error once it has expired. */
 import type { Logger } from '../contract/logger.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 const DAYS = 30;
-/** Limits the memory, because any number of clients may have such certificates. */
+/** The maximum number of certificates whose last warning is remembered. This bounds the memory. */
 const REMEMBERED_MAX = 1_000;
 
 export class EndingCertificates {
@@ -14,7 +14,10 @@ export class EndingCertificates {
     this.#log = log;
   }
 
-  /** `whose` completes "the certificate of …". `endsAt` and `now` are milliseconds since 1970. */
+  /**
+   * Logs the certificate if it expires soon. `whose` names its owner in the message "the certificate of …". `endsAt`
+   * (the expiry time) and `now` are in milliseconds since 1970.
+   */
   look(whose: string, endsAt: number, now: number): void {
     const days = Math.ceil((endsAt - now) / DAY_MS);
     if (days > DAYS || days === this.#toldDays.get(whose)) return;

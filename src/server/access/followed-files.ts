@@ -1,23 +1,23 @@
 /**
- * Files that are read again while the node runs, so that it needs no restart when they change. A file may be read while
- * it is being written, so a change counts when two looks in a row find it.
+ * Polls files while the node runs, so that a change needs no restart. A file may be read while it is being written, so
+ * new content is used only after two polls in a row have returned it.
  */
 import type { Cancel, Clock } from '../../transport/index.ts';
 import type { Logger } from '../contract/logger.ts';
 
 const LOOK_EVERY_MS = 1_000;
-/** Between two looks while a file changes. */
+/** The shorter polling interval that is used while a file is changing. */
 const LOOK_AGAIN_MS = 200;
 
-/** How a file, or several that belong together, are read. */
+/** Describes how to read and parse a file, or several files that belong together. */
 export interface FileForm<Content, Value> {
-  /** In the plural, for the log: `the access rules`. */
+  /** What the file contains, as a plural noun for log messages: `the access rules`. */
   readonly what: string;
   /** Rejects if the file cannot be read. */
   readonly read: () => Promise<Content>;
-  /** Contents with the same text are the same. */
+  /** Converts the content to a string, which is compared to detect changes. */
   readonly textOf: (content: Content) => string;
-  /** Throws if the content cannot be used. */
+  /** Parses the content of the file. Throws if the content is invalid. */
   readonly parse: (content: Content) => Value;
 }
 
@@ -28,7 +28,7 @@ export class FollowedFile<Content, Value> {
   readonly #log: Logger;
   #text: string;
   #value: Value;
-  /** The text of the last look, if it was another one. */
+  /** The text that the last poll read, if it differed from the text in use; otherwise null. */
   #seen: string | null = null;
   #fault: string | null = null;
 
@@ -39,7 +39,7 @@ export class FollowedFile<Content, Value> {
     this.#value = form.parse(content);
   }
 
-  /** Rejects if the content cannot be used. */
+  /** Reads the file for the first time. Rejects if the file cannot be read or its content is invalid. */
   static async open<Content, Value>(
     form: FileForm<Content, Value>,
     log: Logger,
@@ -47,17 +47,19 @@ export class FollowedFile<Content, Value> {
     return new FollowedFile(form, log, await form.read());
   }
 
-  /** The last content that could be used. */
+  /** The parsed value of the last valid content of the file. */
   get value(): Value {
     return this.#value;
   }
 
-  /** Why the present content cannot be used; null if it can. */
+  /** The reason why the file cannot be read or parsed at present; null if the file is valid. */
   get fault(): string | null {
     return this.#fault;
   }
 
-  /** Reads the file. Content that cannot be used changes nothing, and the reason is logged once. */
+  /**
+   * Polls the file once. If it is unreadable or invalid, the previous value stays in use and the reason is logged once.
+   */
   async look(): Promise<Look> {
     try {
       const content = await this.#form.read();
@@ -80,7 +82,7 @@ export class FollowedFile<Content, Value> {
   }
 }
 
-/** Looks at files regularly until `stop`. */
+/** Polls a set of files for changes, from `follow` until `stop`. */
 export class RegularLooks {
   readonly #files: readonly Pick<FollowedFile<unknown, unknown>, 'look'>[];
   #isFollowing = false;
@@ -90,7 +92,7 @@ export class RegularLooks {
     this.#files = files;
   }
 
-  /** `looked` is called after each look at all files, with those that have changed. */
+  /** Starts polling. `looked` is called after each round, with the files that have changed. */
   follow(clock: Pick<Clock, 'schedule'>, looked: (changed: ReadonlySet<unknown>) => void): void {
     this.#isFollowing = true;
     const look = async (): Promise<void> => {

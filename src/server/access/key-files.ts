@@ -1,6 +1,6 @@
 /**
- * Reads the node's certificate, its key, and the certificates that it accepts. Refuses a certificate that the other
- * nodes would refuse.
+ * Reads the node's certificate, its private key, the CA certificates and the list of revoked certificates. Refuses a
+ * node certificate that the other nodes would refuse.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import path from 'node:path';
@@ -11,9 +11,9 @@ import { readOwnFile } from './own-file.ts';
 import { parseRevoked } from './revoked.ts';
 import { chainOf, endOf, Trust } from './trust.ts';
 
-/** The content of the files. */
+/** The text of the files in the TLS folder. */
 export interface KeyTexts extends Keys {
-  /** Empty if the file does not exist. */
+  /** The list of revoked certificates; empty if its file does not exist. */
   readonly revoked: string;
   readonly isKeyPublic: boolean;
 }
@@ -27,10 +27,13 @@ export interface NodeKeys extends KeyTexts {
 }
 
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
-/** `quorate start` replaces this by the command for its own node (cli/start/way-back.ts). */
+/**
+ * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for its node
+ * (cli/start/way-back.ts).
+ */
 export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
 
-/** Rejects with CONFIG_INVALID. */
+/** Reads the files in the TLS folder. Rejects with CONFIG_INVALID if a file is unreadable or world-writable. */
 export async function readKeyTexts(folder: string): Promise<KeyTexts> {
   const read = async (name: string): Promise<{ readonly text: string; readonly isPublic: boolean }> =>
     await readOwnFile(path.join(folder, name), 'a file for TLS', CERTS_HINT);
@@ -50,7 +53,10 @@ function absent(error: unknown): { readonly text: string } {
   throw error;
 }
 
-/** Throws CONFIG_INVALID with the file and what is wrong with it. `now` is in milliseconds since 1970. */
+/**
+ * Parses and validates the TLS files of node `id`. Throws CONFIG_INVALID with the file and what is wrong with it. `now`
+ * is in milliseconds since 1970.
+ */
 export function checkedKeys(texts: KeyTexts, folder: string, id: string, now: number): NodeKeys {
   const files = {
     cert: path.join(folder, TLS_FILES.cert),

@@ -11,12 +11,15 @@ export interface OwnFile {
   readonly isPublic: boolean;
 }
 
-/** Rejects with CONFIG_INVALID, also if every user can write the file. `what` and `hint` are for the message. */
+/**
+ * Reads a file. Rejects with CONFIG_INVALID if the file is unreadable or world-writable. `what` describes the file in
+ * the error message, and `hint` is added to that error.
+ */
 export async function readOwnFile(file: string, what: string, hint?: string): Promise<OwnFile> {
   try {
     await using opened = await open(file);
     const { mode } = await opened.stat();
-    // Windows has no such modes, and Node.js reports modes that allow everything.
+    // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
     const rights = process.platform === 'win32' ? 0 : mode & 0o777;
     if ((rights & OTHERS_WRITE) !== 0) {
       const message = `${file} can be written by every user of this machine (mode ${rights.toString(8)})`;

@@ -17,12 +17,12 @@ export class Proxies {
     }
   }
 
-  /** Whether a listed proxy sent the request for a client that it names. */
+  /** Returns true if the request comes from a trusted proxy and has an `X-Forwarded-For` header. */
   isForOthers({ headers, socket }: Request): boolean {
     return headers['x-forwarded-for'] !== undefined && this.#has(socket.remoteAddress ?? '');
   }
 
-  /** Returns the address of the client, or of the proxy if it names none. */
+  /** Returns the client's address. For a trusted proxy this comes from `X-Forwarded-For`, if that header is valid. */
   addressOf(request: Request): string {
     const address = request.socket.remoteAddress ?? '';
     return plainAddress((this.isForOthers(request) ? this.#addressBehind(request) : null) ?? address);
@@ -41,7 +41,7 @@ export class Proxies {
   }
 }
 
-/** Some proxies write `10.0.0.7:51234` or `[2001:db8::7]:51234`. */
+/** Removes the port from an address. Some proxies write `10.0.0.7:51234` or `[2001:db8::7]:51234`. */
 function withoutPort(address: string): string {
   return /^(?:\[([^\]]*)\](?::\d+)?|([\d.]+):\d+)$/u.exec(address)?.slice(1).find(Boolean) ?? address;
 }

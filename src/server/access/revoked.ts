@@ -3,7 +3,10 @@ import { QuorateError } from '../../wire/errors.ts';
 
 const SERIAL = /^(?:serial=)?((?:[0-9a-f]{2}:?)+)$/iu;
 
-/** Returns serial numbers in the form that Node.js uses. Throws CONFIG_INVALID with the first line that has none. */
+/**
+ * Returns the serial numbers in upper-case hex, as Node.js reports them. Throws CONFIG_INVALID for the first line that
+ * does not begin with a serial number.
+ */
 export function parseRevoked(text: string, file: string): ReadonlySet<string> {
   const serials = text.split('\n').flatMap((line, at) => {
     const [first = ''] = line.trim().split(/\s+/u);

@@ -19,7 +19,7 @@ export class RulesFile implements RulesSource {
     this.#looks = new RegularLooks([file]);
   }
 
-  /** Rejects with CONFIG_INVALID. */
+  /** Reads and parses the access rules. Rejects with CONFIG_INVALID if the file is unreadable or invalid. */
   static async open(path: string, log: Logger): Promise<RulesFile> {
     const what = 'the access rules';
     const form = {

@@ -1,6 +1,6 @@
 /**
- * Tokens with which clients authenticate if they have no certificate. Each line of the file has a name and a hash.
- * Tokens are long and random, so they cannot be found from the file.
+ * Access tokens, with which clients authenticate if they have no certificate. Each line of the token file has a name
+ * and the SHA-256 hash of a token. Tokens are long and random, so they cannot be recovered from their hashes.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -20,7 +20,7 @@ export function newToken(): string {
   return randomBytes(TOKEN_BYTES).toString('base64url');
 }
 
-/** Returns the line for the file. */
+/** Returns the line that adds this token to the token file: the name and the token's hash. */
 export function lineFor(name: string, token: string): string {
   return `${name} sha256:${hashOf(token).toString('hex')}\n`;
 }
@@ -32,7 +32,9 @@ export class Tokens {
     this.#holders = holders;
   }
 
-  /** Throws CONFIG_INVALID. Ignores empty lines and those that begin with #. */
+  /**
+   * Parses the token file. Ignores empty lines and lines that begin with #. Throws CONFIG_INVALID for an invalid line.
+   */
   static parse(text: string, file: string): Tokens {
     const lines = text.split('\n').map((line, at) => ({ line: line.trim(), at: at + 1 }));
     return new Tokens(
@@ -48,7 +50,7 @@ export class Tokens {
     );
   }
 
-  /** Returns the token's owner, or null if it is unknown. Takes the same time for every token. */
+  /** Returns the name of the token's owner, or null for an unknown token. Compares the hashes in constant time. */
   holderOf(token: string): string | null {
     const hash = hashOf(token);
     const found = this.#holders.filter((holder) => timingSafeEqual(holder.hash, hash));
@@ -56,7 +58,7 @@ export class Tokens {
   }
 }
 
-/** Returns the text of the file. Rejects with CONFIG_INVALID. Without a file there are no tokens. */
+/** Returns the text of the token file, or '' if none is configured. Rejects with CONFIG_INVALID if it is unusable. */
 export async function readTokens(file: string | null): Promise<string> {
   return file === null ? '' : (await readOwnFile(file, 'the access tokens')).text;
 }

@@ -8,16 +8,16 @@ import { TLSSocket } from 'node:tls';
 import { certificateOf } from '../../transport/index.ts';
 import type { Shown } from '../../transport/index.ts';
 
-/** More certificates than there ever are between a CA and a node. */
+/** The maximum number of certificates that are read from a peer's chain. Real chains are much shorter. */
 const CHAIN_LENGTH_MAX = 10;
 
 export class Trust {
   readonly #authorities: readonly X509Certificate[];
   readonly #revoked: ReadonlySet<string>;
-  /** A connection keeps its certificate for all of its requests. */
+  /** Caches the result of the check for each connection, because all its requests have the same certificate. */
   readonly #judged = new WeakMap<TLSSocket, Shown>();
 
-  /** `revoked` has serial numbers in the form that Node.js uses. */
+  /** `revoked` has the serial numbers of revoked certificates in upper-case hex, as Node.js reports them. */
   constructor(authorities: readonly X509Certificate[], revoked: ReadonlySet<string>) {
     this.#authorities = authorities;
     this.#revoked = revoked;
@@ -37,7 +37,8 @@ export class Trust {
   }
 
   /**
-   * Returns null, or OpenSSL's code for what is wrong. The first certificate is the owner's; intermediate CAs follow.
+   * Checks a certificate chain: the peer's own certificate, followed by intermediate CAs. Returns null if the chain is
+   * accepted, otherwise OpenSSL's error code.
    */
   faultOf([own, ...between]: readonly X509Certificate[]): string | null {
     const chain = own === undefined ? null : chainOf(own, between, this.#authorities);
@@ -56,7 +57,7 @@ function chainShownBy(socket: TLSSocket): readonly X509Certificate[] {
   return chain;
 }
 
-/** Returns when the first of the certificates expires, in milliseconds since 1970. */
+/** Returns the earliest expiry time of the certificates, in milliseconds since 1970. */
 export function endOf(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map(({ validTo }) => Date.parse(validTo)));
 }

@@ -3,7 +3,7 @@ import type { Logger } from '../contract/logger.ts';
 
 export type Credential = 'none' | 'certificate' | 'token';
 
-/** The least number of calls of `look` between two log lines. */
+/** The minimum number of calls of `look` between two log lines. */
 const QUIET_LOOKS = 30;
 
 export class Unauthenticated {
@@ -17,7 +17,7 @@ export class Unauthenticated {
     this.#log = log;
   }
 
-  /** By kind of credential. */
+  /** The number of requests that failed authentication, by the kind of credential that they had. */
   get counts(): ReadonlyMap<Credential, number> {
     return this.#counts;
   }
@@ -28,7 +28,10 @@ export class Unauthenticated {
     this.#last = `${address}: ${message}`;
   }
 
-  /** Call this at regular intervals. It logs at the first call after a refusal, and then at most at every 30th. */
+  /**
+   * Logs the failed authentications since the last log line, if there were any, but at most once in 30 calls. Call it
+   * at regular intervals.
+   */
   look(): void {
     if (this.#quietLooks > 0) this.#quietLooks -= 1;
     if (this.#untold === 0 || this.#quietLooks > 0) return;
