@@ -1,7 +1,7 @@
 /**
- * The audit trail in a file of its own. The file is opened for each batch of lines, so it may be renamed, replaced or
- * deleted at any time (logrotate with `create`). While the disk is slow or full, a limited number of lines waits. Lines
- * beyond that are dropped and counted, and the node continues.
+ * Writes the audit trail to a dedicated file. The file is opened for each batch of lines, so it may be renamed,
+ * replaced or deleted at any time (logrotate with `create`). While the disk is slow or full, lines are buffered up to a
+ * limit. Further lines are dropped and counted, and the node keeps running.
  */
 import { open } from 'node:fs/promises';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -13,7 +13,7 @@ import type { Logger } from '../contract/logger.ts';
 const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
 
-/** A single line may be larger, if no other one waits. */
+/** The limit for buffered lines that are not written yet. A larger line is accepted if the buffer is empty. */
 export const WAITING_BYTES_MAX = 4 * 1_024 * 1_024;
 const RETRY_MS: Millis = 1_000;
 const STOP_MS_MAX: Millis = 1_000;
@@ -23,7 +23,7 @@ export interface AuditFileOptions {
   readonly log: Logger;
   /** The time of day, in milliseconds since 1970. */
   readonly wallNow: () => Millis;
-  /** The id of the node, for each line. */
+  /** The id of this node, which is added to each line of the file. */
   readonly node: string;
 }
 
@@ -35,7 +35,7 @@ export class AuditFile {
   /** The last line in the file is incomplete, because the disk was full or the machine has crashed. */
   #isCut = false;
   #dropped = 0;
-  /** Dropped lines that the file does not tell of yet. */
+  /** The number of dropped lines that are not yet reported by a `dropped` record in the file. */
   #untold = 0;
   #fault: string | null = null;
   #isWriting = false;
@@ -111,11 +111,11 @@ export class AuditFile {
     this.#isWriting = false;
   }
 
-  /** Writes the lines that wait when the file is open. */
+  /** Opens the file and appends all buffered lines, including those that were added while it was being opened. */
   async #append(): Promise<void> {
     await using file = await open(this.#path, 'a', OWNER_ONLY);
     const found = await file.stat();
-    // The mode of a device would change for all programs.
+    // Refuse devices such as /dev/null: the chmod below would change their permissions for all programs.
     if (!found.isFile()) throw new Error(`${this.#path} is no regular file`);
     const { mode, size } = found;
     if ((mode & OTHERS) !== 0) await file.chmod(OWNER_ONLY);
@@ -130,7 +130,10 @@ export class AuditFile {
     }
   }
 
-  /** Forgets complete lines. One that was cut off is repeated as a whole, because the next attempt may find a new file. */
+  /**
+   * Removes the lines that were written completely from the buffer. A partly written line stays and is retried as a
+   * whole, because the next attempt may write to a new file.
+   */
   #took(bytes: number): void {
     let rest = this.#isCut && bytes > 0 ? bytes - 1 : bytes;
     if (bytes > 0) this.#isCut = false;
@@ -155,7 +158,7 @@ export class AuditFile {
     });
   }
 
-  /** The file itself also tells how many records it lacks. */
+  /** Called after a successful write. If records were dropped, logs their number and also adds it to the audit file. */
   #recovered(): void {
     if (this.#fault !== null)
       this.#options.log.info({ file: this.#path }, 'the audit trail is written again');
@@ -166,7 +169,7 @@ export class AuditFile {
     this.#untold = 0;
   }
 
-  /** Tries once more to write what waits. */
+  /** Makes a last attempt to write the buffered lines, and waits at most a second for it. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#cancelRetry?.();
@@ -178,7 +181,7 @@ export class AuditFile {
   }
 }
 
-/** Whether the file ends within a line. */
+/** Returns true if the last line of the file is incomplete: the file does not end with a newline. */
 async function isCut(path: string): Promise<boolean> {
   await using file = await open(path);
   const { size } = await file.stat();

@@ -1,6 +1,7 @@
 /**
- * The requests of the loop that the audit trail records. A write is recorded when it is answered, because only then its
- * outcome is known. While no write is recorded, this costs other writes one look at their first bytes.
+ * Selects the client requests that belong in the audit trail, and records them. A write is recorded when it is
+ * answered, because only then is its outcome known. If `auditWrites` is empty, an ordinary write is not decoded: only
+ * its kind is read.
  */
 import { unreachable } from '../../kv/contract/assert.ts';
 import { isSameOwner } from '../../kv/contract/caller.ts';
@@ -19,14 +20,14 @@ import { keysText } from '../config/keys-text.ts';
 import type { AuditRecord } from '../contract/audit.ts';
 import type { ClientRequest, WriteRequest } from '../contract/requests.ts';
 
-/** `address`: missing for requests of the node itself. */
+/** The sender of a request. `address` is missing if the node itself sent the request. */
 export interface AuditedSender extends Pick<AuditRecord, 'address'> {
   readonly caller: WriteRequest['caller'];
 }
 
-/** What is known of a write before its answer. */
+/** The part of a write's audit record that is known before the write is answered. */
 interface Action extends Omit<AuditRecord, 'outcome'> {
-  /** The write may have nothing to act on, and is then not recorded. */
+  /** The write revokes a lease that this node does not know. No record is made if its outcome is `not-applied`. */
   readonly isDoubtful?: true;
 }
 
@@ -41,7 +42,7 @@ export class AuditedRequests {
   readonly #record: (record: AuditRecord) => void;
   readonly #machine: Pick<StateMachine, 'leaseOwner'>;
   readonly #writes: KeyRanges | null;
-  /** Writes without an answer. */
+  /** The audited writes that have not been answered yet. */
   readonly #open = new Map<ClientRequest, Action>();
 
   /** `writes`: the keys whose writes are recorded; null for none. */
@@ -55,14 +56,14 @@ export class AuditedRequests {
     this.#writes = writes;
   }
 
-  /** Records that a request was refused, if the reason is its caller. */
+  /** Records a refusal if the caller lacks a right or does not own the session. Other refusals are ignored. */
   refused({ caller, address }: AuditedSender, operation: string, { code, missing = null }: Refusal): void {
     if (code !== 'PERMISSION_DENIED' && code !== 'SESSION_NOT_OWNED') return;
     const keys = missing !== null && 'keys' in missing ? { keys: [keysText(missing.keys)] } : {};
     this.#record({ audit: 'refused', caller, address, operation, ...keys, outcome: 'not-applied', code });
   }
 
-  /** Called before the write can enter the log. */
+  /** Starts to track a write if it must be audited. Call it before the write can enter the log. */
   begins(request: WriteRequest, { address }: AuditedSender): void {
     if (this.#writes === null && !AFFECTS_OTHERS.has(kindOf(request.operation) ?? 0)) return;
     const decoded = decodeAcknowledged(request.operation, ANY_SIZE);
@@ -74,7 +75,7 @@ export class AuditedRequests {
     this.#open.set(request, { ...subject, caller, address, operation: operation.type });
   }
 
-  /** Returns true if the write has a record. */
+  /** Records the outcome of an answered write. Returns false if the write is not audited. */
   answered(request: WriteRequest, reply: Reply): boolean {
     if (!this.#open.has(request)) return false;
     const { revision } = reply;
@@ -87,12 +88,12 @@ export class AuditedRequests {
     this.#ended(request, { outcome, code });
   }
 
-  /** The client no longer waits for the answer. */
+  /** Records an audited write whose client has cancelled it or has disconnected before the answer. */
   abandoned(request: ClientRequest): void {
     this.#ended(request, { outcome: outcomeWithoutAnswer(request), code: 'ABORTED' });
   }
 
-  /** The loop does not run again, so no open write will be answered. */
+  /** Records all audited writes that are still open. Called when the loop has halted and will never answer them. */
   halted(): void {
     for (const request of this.#open.keys()) this.#ended(request, { outcome: outcomeWithoutAnswer(request) });
   }
@@ -105,7 +106,7 @@ export class AuditedRequests {
     if (!isDoubtful || result.outcome !== 'not-applied') this.#record({ ...known, ...result });
   }
 
-  /** Returns null if the operation is not recorded. */
+  /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
   #subjectOf(operation: Operation, request: WriteRequest): Subject | null {
     switch (operation.type) {
       case 'put':
@@ -126,7 +127,7 @@ export class AuditedRequests {
       case 'sessionRenew':
       case 'sessionClose':
       case 'resolve':
-      // Only the leader proposes these.
+      // Expiries are proposed by the leader, never by a client.
       case 'leaseExpire':
       case 'sessionExpire':
         return null;
@@ -135,19 +136,24 @@ export class AuditedRequests {
     }
   }
 
-  /** For a transaction, all audited keys that it could change. */
+  /**
+   * Returns the audited keys that a write changes, or null if there are none. For a transaction, the keys of both
+   * branches count.
+   */
   #writeOf(operation: Operation): Subject | null {
     const written = needsOf(operation).flatMap((need) => (need.right === 'write' ? [need.keys] : []));
     const audited = written.filter((keys) => this.#writes?.touches(keys));
     if (audited.length === 0) return null;
-    // Keys are not cut here, so that a long common prefix does not hide which key was written.
+    // Keys are not truncated here, so that a long common prefix does not hide which key was written.
     return { audit: 'write', keys: audited.map((keys) => keysText(keys, Number.POSITIVE_INFINITY)) };
   }
 
   /**
-   * Revoking a lease of another caller is an administrative action. Without the right to it, the lease does not exist
-   * for the caller. Revoking an own lease deletes its keys, so it is a write. If this node does not know the lease, it
-   * has expired, or another node has granted it just now.
+   * Classifies the revocation of a lease for the audit trail:
+   *
+   *   the caller's own lease     `write`, because the keys of the lease are deleted; only if `auditWrites` is set
+   *   another caller's lease     `admin`, or `refused` if the access rules confine the caller to its own leases
+   *   a lease unknown here       `admin`. The lease has expired, or this node has not applied its grant yet
    */
   #revocationOf(id: bigint, { caller, isConfined }: WriteRequest): Subject | null {
     const owner = this.#machine.leaseOwner(id);
@@ -158,9 +164,10 @@ export class AuditedRequests {
   }
 }
 
-/** The kinds of operations that are recorded although `auditWrites` is empty. */
+/** The code and outcome in the audit record of a successful write. */
 const APPLIED = { code: undefined, outcome: 'applied' } as const;
 
+/** The kinds of operations that are audited even if `auditWrites` is empty. */
 const AFFECTS_OTHERS: ReadonlySet<number> = new Set([
   KIND.compact,
   KIND.fenceSet,

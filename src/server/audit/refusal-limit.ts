@@ -1,15 +1,16 @@
 /**
- * Limits how many refusals of a caller are recorded. A program without a right may repeat its request thousands of
- * times a second. The rest is counted, and recorded as one refusal at the end of the interval.
+ * Limits how many refusals of a caller are written to the audit trail. A program that lacks a right may repeat its
+ * request thousands of times a second. Refusals above the limit are counted, and written as one record at the end of
+ * the interval.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 import type { AuditRecord } from '../contract/audit.ts';
 
 export const INTERVAL_MS: Millis = 60_000;
-/** For each caller and interval. */
+/** The maximum number of refusals that are recorded individually, for each caller and interval. */
 export const RECORDED_MAX = 10;
-/** Further callers share these records. */
+/** The maximum number of callers that are tracked separately. All further callers are counted together as `*`. */
 const CALLERS_MAX = 1_000;
 
 interface Refusals {
@@ -50,12 +51,15 @@ export class RefusalLimit {
     return refusals;
   }
 
-  /** Records what was omitted, and begins again with the next refusal. */
+  /**
+   * Ends the interval: writes one summary record for each caller with omitted refusals. The next refusal begins a new
+   * interval.
+   */
   end(): void {
     this.#cancelEnd();
     for (const [caller, { omitted, last }] of this.#callers) {
       if (omitted === 0) continue;
-      // The address and keys of the last refusal do not stand for those of other callers.
+      // The record for `*` covers several callers, so it omits the address and keys of the last refusal.
       const { audit, operation, outcome, code = 'PERMISSION_DENIED' } = last;
       const record: AuditRecord = caller === '*' ? { audit, caller, operation, outcome, code } : last;
       this.#record({ ...record, count: omitted });

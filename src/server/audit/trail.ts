@@ -1,4 +1,4 @@
-/** The audit trail of a node: in a file of its own, or in the log. */
+/** The audit trail of a node. It is written to a dedicated file, or else to the node's logger. */
 import type { NodeSettings } from '../config/settings.ts';
 import type { Audit, AuditRecord } from '../contract/audit.ts';
 import type { NodeHost } from '../contract/host.ts';
@@ -6,7 +6,10 @@ import type { Logger } from '../contract/logger.ts';
 import { AuditFile } from './audit-file.ts';
 import { RefusalLimit } from './refusal-limit.ts';
 
-/** `log`: used without `auditFile`, and for failures of that file. Rejects with CONFIG_INVALID. */
+/**
+ * Opens the audit trail. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also
+ * reported to `log`. Rejects with CONFIG_INVALID if the file cannot be written.
+ */
 export async function openAuditTrail(
   { id, auditFile = null }: Pick<NodeSettings, 'id' | 'auditFile'>,
   { clock, wallNow = () => 0 }: Pick<NodeHost, 'clock' | 'wallNow'>,
