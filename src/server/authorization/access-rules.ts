@@ -7,17 +7,17 @@
  *   cert:ops       all
  *   *              read public/*
  *
- *   caller         cert:NAME, token:NAME or address:ADDRESS, as `kv/contract/caller.ts` explains; a star at the end stands for
- *                  any rest
+ *   caller         cert:NAME, token:NAME or address:ADDRESS, as `kv/contract/caller.ts` explains; a star at the end
+ *                  matches any suffix
  *   read KEYS      get, scan, watch, and compare
  *   write KEYS     put and delete. Conditions, previous values and counters need `read`, too
  *   readwrite KEYS both
- *   lock NAME      take the lock, and so for `election`, `semaphore`, `barrier` and `queue`; also NAME*
+ *   lock NAME      take the lock; NAME* is a prefix. `election`, `semaphore`, `barrier` and `queue` work alike
  *   observe        status, events, metrics, and lists of sessions, leases and fences
- *   snapshot       save all data, and `observe`, to find a node for that
+ *   snapshot       save a backup of all data. Includes `observe`, which is needed to choose a node for the backup
  *   all            everything: also members, leadership, drills, compaction, fences, and leases of others
  *
- * If several lines name a caller, it may do what any of them allows.
+ * If several lines match a caller, the caller has the rights of all those lines.
  */
 import { createHash } from 'node:crypto';
 import type { Caller } from '../../kv/contract/caller.ts';
@@ -33,22 +33,22 @@ import type { Need } from './needs.ts';
 import { Rights } from './rights.ts';
 
 export interface Rule {
-  /** From 1. */
+  /** The line number in the rules file, starting at 1. */
   readonly line: number;
-  /** A caller, or the beginning of callers if `isPrefix`. */
+  /** The caller that the rule applies to, or a prefix of callers if `isPrefix`. */
   readonly caller: string;
   readonly isPrefix: boolean;
-  /** As written. */
+  /** The text of the rights, as written in the rules file. */
   readonly rights: string;
   readonly grants: readonly Need[];
 }
 
-/** Rights of callers are kept, because each HTTP request asks again. */
+/** The maximum number of callers whose rights are cached. The cache exists because every request looks them up. */
 const KEPT_MAX = 4_096;
 
 export class AccessRules {
   readonly rules: readonly Rule[];
-  /** Equal on two nodes if their rules are equal. Comments and spaces do not count. */
+  /** A hash of the rules, for comparing them between nodes. Comments and whitespace do not affect it. */
   readonly digest: string;
   readonly #rights = new Map<Caller, Rights | null>();
 
@@ -57,7 +57,7 @@ export class AccessRules {
     this.digest = digest;
   }
 
-  /** Throws CONFIG_INVALID with the line and column. `file` is for the message. */
+  /** Parses a rules file. Throws CONFIG_INVALID with the name `file`, the line and the column of the first error. */
   static parse(text: string, file: string): AccessRules {
     const lines = text.split('\n').map((line, at) => ({ number: at + 1, words: wordsIn(line) }));
     const used = lines.filter(({ words }) => words.length > 0);
@@ -66,7 +66,7 @@ export class AccessRules {
     return new AccessRules(rules, createHash('sha256').update(plain).digest('hex').slice(0, 12));
   }
 
-  /** Returns null if the caller may do everything. */
+  /** Returns the rights of a caller, or null if the caller may do everything. */
   rightsOf(caller: Caller): Rights | null {
     if (caller === 'node') return null;
     const known = this.#rights.get(caller);
@@ -89,7 +89,7 @@ export class AccessRules {
 
 interface Word {
   readonly text: string;
-  /** From 1. */
+  /** The column at which the word begins, starting at 1. */
   readonly column: number;
 }
 
@@ -98,7 +98,10 @@ interface Place {
   readonly line: number;
 }
 
-/** Quotes hold a word together. `#` begins a comment only at the beginning of a word, since keys may contain it. */
+/**
+ * Matches one word of a line. Quoted text may contain spaces. `#` begins a comment only at the beginning of a word,
+ * because keys may contain `#`.
+ */
 const WORD = /#[^]*|(?:"(?:[^"\\]|\\.)*"|[^\s"])+|"\S*/gu;
 
 function wordsIn(line: string): readonly Word[] {
@@ -144,14 +147,14 @@ function grantsIn(words: readonly Word[], place: Place): readonly Need[] {
   return grants;
 }
 
-/** `of`: what follows the right. */
+/** The syntax of a right. `of` describes its argument for error messages, and is null if it takes no argument. */
 type RightForm =
   | { readonly of: null; readonly grants: readonly Need[] }
   | { readonly of: string; readonly grants: (text: string) => readonly Need[] | null };
 
 const LINE_KINDS = ['lock', 'election', 'semaphore', 'barrier', 'queue'] as const satisfies LineKind[];
 
-/** With the records of drills, failovers and backups, which `quorate report` reads. */
+/** What `observe` grants. It includes reading the records of drills, failovers and backups, for `quorate report`. */
 const OBSERVE: readonly Need[] = [
   { right: 'observe' },
   ...NODE_RECORDS.map(
@@ -177,13 +180,17 @@ function onKeys(...rights: readonly ('read' | 'write')[]): RightForm {
   return { of: 'a key such as config/db, or a prefix such as config/*', grants };
 }
 
-/** Locks and the like have keys of their own (wire/lines.ts). */
+/**
+ * Returns the right for locks, elections and similar objects: it grants read and write on the keys that store the
+ * object (wire/lines.ts).
+ */
 function onLine(kind: LineKind): RightForm {
   const grants = (text: string): readonly Need[] | null => {
     const pattern = parsePattern(text);
     if (pattern === null) return null;
     const name = Buffer.from(pattern.key).toString('utf8');
-    // The last character of a line ends the name. Another one before it makes a line of an empty name.
+    // `lineOf` appends `#` to the name and refuses an empty name. So for a prefix, which may be empty, append a
+    // placeholder `.` and then cut off both characters.
     const keys = textRange(
       prefixRange(pattern.isPrefix ? lineOf(kind, `${name}.`).subarray(0, -2) : lineOf(kind, name)),
     );

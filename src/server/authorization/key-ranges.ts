@@ -1,4 +1,4 @@
-/** A set of keys as sorted ranges that do not touch each other. */
+/** A set of keys, stored as sorted ranges that are neither overlapping nor adjacent. */
 import type { TextRange } from '../../kv/tables/key-text.ts';
 
 export class KeyRanges {
@@ -14,7 +14,7 @@ export class KeyRanges {
     return range !== undefined && (range.end === null || (end !== null && end <= range.end));
   }
 
-  /** Returns true if a key of the range may be in the set. */
+  /** Returns true if the range overlaps the set. */
   touches({ start, end }: TextRange): boolean {
     return this.#ranges.some(
       (range) => (end === null || range.start < end) && (range.end === null || start < range.end),
@@ -35,7 +35,7 @@ export class KeyRanges {
   }
 }
 
-/** Ranges that overlap or touch become one, so several rules together can cover a range. */
+/** Merges overlapping and adjacent ranges, so that several rules together can cover one requested range. */
 function merged(ranges: readonly TextRange[]): readonly TextRange[] {
   const result: TextRange[] = [];
   for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) {

@@ -7,7 +7,7 @@
  *   increment                         write and read: it returns the sum
  *   a fence                           read on the tickets of the lock
  *   fencing a prefix, compacting      all: this affects every caller
- *   leases and sessions               none here. The state machine checks whose they are
+ *   leases and sessions               none here. The state machine checks who owns them
  */
 import { unreachable } from '../../kv/contract/assert.ts';
 import type { Fence } from '../../kv/contract/fence-operation.ts';
@@ -53,7 +53,7 @@ export function needsOf(operation: Operation): readonly Need[] {
     case 'sessionClose':
     case 'resolve':
       return NOTHING;
-    // Only the leader proposes these.
+    // Expiries are proposed by the leader, never by a client.
     case 'leaseExpire':
     case 'sessionExpire':
       return ALL;
@@ -76,7 +76,7 @@ export function needsOfQuery(query: AnyQuery): readonly Need[] {
     case 'leaseList':
     case 'sessionList':
       return OBSERVE;
-    // The answer is given only to the owner of the lease.
+    // No right is needed here: the node checks the lease's owner when it answers (clients/connections.ts).
     case 'leaseInspect':
       return NOTHING;
     default:
@@ -84,7 +84,7 @@ export function needsOfQuery(query: AnyQuery): readonly Need[] {
   }
 }
 
-/** Of a watch. Previous values are values that could be read at that time, too. */
+/** Returns the rights that a watch needs. The right to read the keys also covers their previous values in events. */
 export function needsOfWatch(keys: TextRange): readonly Need[] {
   return [reads(keys)];
 }

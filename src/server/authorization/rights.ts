@@ -10,7 +10,7 @@ export interface Denial {
   readonly code: ErrorCode;
   readonly message: string;
   readonly details: ErrorDetails;
-  /** null if no rule names the caller, so that it has no rights at all. */
+  /** The right that the caller lacks; null if no rule names the caller, who then has no rights at all. */
   readonly missing: Need | null;
 }
 
@@ -21,7 +21,7 @@ export class Rights {
   readonly #readable: KeyRanges;
   readonly #writable: KeyRanges;
 
-  /** `granted` has the same form as what requests need; null if no rule names the caller. */
+  /** `granted` lists the rights that the rules give the caller; null if no rule names the caller. */
   constructor(caller: Caller, granted: readonly Need[] | null) {
     this.#caller = caller;
     this.#isNamed = granted !== null;
