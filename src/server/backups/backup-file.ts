@@ -3,13 +3,14 @@
  * (serve-backup.ts).
  *
  *   offset 0   "quorate snapshot"   16 bytes
- *         16   length of the next   4 bytes, big-endian
+ *         16   manifest length      4 bytes, big-endian
  *         20   manifest             sealed, with its version, as for every snapshot (storage/snapshots/manifest.ts)
  *              chunks               256 KiB each, the last one shorter; the manifest has the CRC-32 of each
  *              zeros                until the length is a multiple of 512
  *              SHA-256              32 bytes, of everything before it
  *
- * etcd's files have such an end, too, and `etcdctl snapshot save` checks their length.
+ * etcd's snapshot files also end with padding and a SHA-256, and `etcdctl snapshot save` checks that the file length
+ * fits this layout.
  */
 import { createHash } from 'node:crypto';
 import { encodeManifest, type SnapshotManifest } from '../../storage/index.ts';
@@ -26,7 +27,7 @@ export function backupLength(manifest: SnapshotManifest): number {
   return length + paddingAfter(length) + HASH_BYTES;
 }
 
-/** Returns the number of zeros after the last chunk. */
+/** Returns the number of zero bytes that pad `length` bytes to a multiple of 512. */
 export function paddingAfter(length: number): number {
   return (BLOCK_BYTES - (length % BLOCK_BYTES)) % BLOCK_BYTES;
 }

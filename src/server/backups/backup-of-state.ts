@@ -1,4 +1,4 @@
-/** Makes a backup of a state that does not change meanwhile. */
+/** Makes a backup directly from a state machine, which must not change until the backup is complete. */
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { StateMachine } from '../../kv/index.ts';
@@ -6,7 +6,10 @@ import { SNAPSHOT_CHUNK_BYTES, type SnapshotFacts } from '../../storage/index.ts
 import { chunksOf } from '../snapshots/chunks.ts';
 import { backupPieces } from './backup-file.ts';
 
-/** Each piece is valid until the next one. The state is encoded twice, because the checksums come before the chunks. */
+/**
+ * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is encoded twice,
+ * because the manifest with the checksums of the chunks comes before the chunks.
+ */
 export async function* backupOfState(
   machine: StateMachine,
   origin: Pick<SnapshotFacts, 'clusterId' | 'last' | 'term' | 'membership'>,

@@ -7,13 +7,16 @@ import type { KeyRange, TxnOperation, TxnStep } from '../../kv/contract/operatio
 import { BACKUPS_PREFIX } from '../../wire/node-records.ts';
 import { allDated, datedKey } from '../contract/dated-records.ts';
 
-/** Replaces the older record. `date` is in milliseconds since 1970. */
+/**
+ * Returns a transaction that records a backup at `date` (milliseconds since 1970) and deletes all other such records.
+ */
 export function recordBackup(date: number): TxnOperation {
   const key = Buffer.from(datedKey(BACKUPS_PREFIX, date));
   const { start, end } = allDated(BACKUPS_PREFIX).range;
   const plain = { conditions: [], returnPrevious: false };
   const without = (target: KeyRange): TxnStep => ({ type: 'delete', target, ...plain });
-  // A transaction cannot write a key twice. Records after this one were made with a wrong clock.
+  // Delete the ranges before and after the new key, because a transaction cannot write a key twice. Records with a
+  // later date were made with a wrong clock.
   const others = [
     { start, end: key },
     { start: Buffer.concat([key, Buffer.of(0)]), end },

@@ -3,7 +3,8 @@
  *
  *   1  check every chunk and the digest of the backup, and load the state
  *   2  change the state into that of a new cluster (kv/state/new-cluster.ts), and write a snapshot of it
- *   3  create a directory for each member: its incarnation, the common genesis record, the snapshot, and a log that begins after it
+ *   3  create a directory for each member: its incarnation, the common genesis record, the snapshot, and a log that
+ *      begins after the snapshot
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
@@ -31,11 +32,11 @@ export interface NewClusterOptions {
   readonly output: string;
   readonly clusterName: string;
   /**
-   * At least one, all different. The log gets their addresses, so nodes find each other even if their settings name
-   * fewer.
+   * The members of the new cluster: at least one, with distinct names. Their addresses are stored in the membership, so
+   * the nodes find each other even if their settings list fewer peers.
    */
   readonly members: readonly PeerAddress[];
-  /** Stops the work and deletes everything that was created. */
+  /** Aborting this signal stops the restore and deletes everything that it has created. */
   readonly interrupt?: AbortSignal;
 }
 
@@ -45,13 +46,13 @@ export interface NewCluster {
   readonly backup: SnapshotManifest;
   /** The manifest of the new cluster's first snapshot. */
   readonly start: SnapshotManifest;
-  /** In the order of the members. */
+  /** The paths of the new data directories, in the order of `members`. */
   readonly directories: readonly string[];
 }
 
 /**
- * Rejects with CORRUPT, FORMAT_UNSUPPORTED, INVALID_ARGUMENT, DATA_DIR_UNUSABLE or IO_FAILED, and then leaves nothing
- * behind. Never overwrites existing files.
+ * Restores a backup into new data directories. Never overwrites existing files. Rejects with CORRUPT,
+ * FORMAT_UNSUPPORTED, INVALID_ARGUMENT, DATA_DIR_UNUSABLE or IO_FAILED, and then leaves nothing behind.
  */
 export async function makeNewCluster(options: NewClusterOptions): Promise<NewCluster> {
   const { output, members } = options;
@@ -76,7 +77,10 @@ async function makeOf(options: NewClusterOptions, state: StateOptions): Promise<
   }
 }
 
-/** Rejects with CORRUPT unless every chunk is sound and the state has the digest that the manifest names. */
+/**
+ * Loads the state from a backup file. Rejects with CORRUPT if a chunk is damaged, or if the digest of the state differs
+ * from the one in the manifest.
+ */
 export async function readState(
   file: string,
   options: StateOptions,
@@ -120,7 +124,7 @@ async function makeDirectories(
     const membership = {
       ...genesisMembership(genesis).membership,
       roster: rosterOf(members, genesis),
-      // The state may contain what older versions do not understand.
+      // Keep the feature level of the backup: its state may contain data that older versions do not understand.
       ...(level === undefined ? {} : { level }),
     };
     return { genesis, start: await fill(directories, genesis, membership, { machine, term }, interrupt) };
@@ -130,7 +134,8 @@ async function makeDirectories(
 }
 
 /**
- * Opens the log twice. The second time it finds the snapshot and begins anew after it, like the log of a running node.
+ * Writes the genesis record, the snapshot and an empty log to each directory. The log is opened twice: first to create
+ * it, and again after the snapshot is written, which makes the log restart after the snapshot's last entry.
  */
 async function fill(
   directories: readonly DataDirectory[],

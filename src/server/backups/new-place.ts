@@ -12,7 +12,7 @@ export class NewPlace implements AsyncDisposable {
   /** The temporary folder. */
   readonly folder: string;
   readonly #output: string;
-  /** The parent folders that were created for it, the innermost first. */
+  /** The output folder and its parents, as far as `make` had to create them; the innermost first. */
   readonly #made: readonly string[];
   readonly #atExit: Disposable;
   #given: string[] = [];
@@ -25,7 +25,7 @@ export class NewPlace implements AsyncDisposable {
     this.#atExit = goneAtExit(folder);
   }
 
-  /** Rejects with DATA_DIR_UNUSABLE. */
+  /** Creates `output` if necessary, and a temporary folder in it. Rejects with DATA_DIR_UNUSABLE. */
   static async make(output: string): Promise<NewPlace> {
     const outermost = await mkdir(output, { recursive: true, mode: 0o700 }).catch(refuse(output));
     const made = outermost === undefined ? [] : between(path.resolve(output), path.resolve(outermost));
@@ -54,14 +54,14 @@ export class NewPlace implements AsyncDisposable {
     this.#isDone = true;
   }
 
-  /** Deletes everything unless all folders were renamed. */
+  /** Deletes the temporary folder. Unless `appear` has succeeded, also deletes everything else that was created. */
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.folder, { recursive: true, force: true });
     this.#atExit[Symbol.dispose]();
     if (this.#isDone) return;
     for (const place of this.#given) await rm(place, { recursive: true, force: true });
     for (const folder of this.#made) {
-      // Another program may have created a file in it meanwhile.
+      // Ignore a failure: another program may have created a file in the folder meanwhile.
       await rmdir(folder).catch(() => {});
     }
   }

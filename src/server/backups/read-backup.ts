@@ -13,28 +13,28 @@ import { QuorateError } from '../../wire/errors.ts';
 import { LEVELS } from '../../wire/versions.ts';
 import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
 
-/** The limit for the manifest. With 12 bytes for each chunk it allows a state of about 1.4 TB. */
+/** The size limit for the manifest. With 12 bytes for each chunk, it allows a state of about 1.4 TB. */
 const MANIFEST_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A damaged part of the file. */
 export interface Flaw {
   /** The number of the chunk, from 0; null if another part is damaged. */
   readonly chunk: number | null;
-  /** The first byte of the part. */
+  /** The offset of the damaged part in the file, in bytes. */
   readonly offset: number;
   readonly what: string;
 }
 
 /**
- * Rejects with INVALID_ARGUMENT if there is no such file, with CORRUPT or with FORMAT_UNSUPPORTED. The caller must
- * close it.
+ * Opens a backup file and reads its manifest. The caller must dispose of the result. Rejects with INVALID_ARGUMENT if
+ * the file cannot be read, with CORRUPT, or with FORMAT_UNSUPPORTED.
  */
 export async function openBackup(path: string): Promise<BackupFile> {
   const unreadable = (cause: unknown): never => {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${why}`, { cause });
   };
-  // A pipe would wait for a writer, and cannot be read from the middle.
+  // Only regular files are accepted: opening a pipe would block until it has a writer, and a pipe cannot seek.
   if (!(await stat(path).catch(unreadable)).isFile()) unreadable('it is no regular file');
   const file = await open(path, 'r').catch(unreadable);
   try {
@@ -67,12 +67,14 @@ export class BackupFile implements AsyncDisposable {
     this.#head = head;
   }
 
-  /** The position at which the chunks end. */
+  /** The file offset just after the last chunk. */
   get #end(): number {
     return this.#head.length + this.manifest.bytes;
   }
 
-  /** Reads the whole file, one chunk at a time. `sound` gets each chunk before the first damaged one. */
+  /**
+   * Reads the whole file and yields each damaged part. `sound` is called with each chunk up to the first damaged one.
+   */
   async *flaws(sound: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<Flaw> {
     const hash = createHash(HASH).update(this.#head);
     let isSound = true;
@@ -89,13 +91,13 @@ export class BackupFile implements AsyncDisposable {
       const what = chunk.length < to - from ? 'is cut short' : 'fails its check';
       yield { chunk: place, offset, what: `chunk ${place} ${what}` };
     }
-    // If a chunk is damaged, the hash of the whole file cannot match either.
+    // Check the file's hash only if all chunks are intact. Otherwise it cannot match, and would be reported needlessly.
     if (isSound) yield* this.#flawsOfEnd(hash);
   }
 
   async *#flawsOfEnd(hash: Hash): AsyncGenerator<Flaw> {
     const rest = await readPart(this.#file, this.#end, paddingAfter(this.#end) + HASH_BYTES + 1);
-    // Version 0.2 wrote no zeros.
+    // Backups of version 0.2 have no padding before the hash.
     const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#end);
     const end = padding + HASH_BYTES;
     if (rest.length > end) {
@@ -107,7 +109,10 @@ export class BackupFile implements AsyncDisposable {
     }
   }
 
-  /** Rejects with CORRUPT and lists all damage in one message. `sound` is used as in `flaws`. */
+  /**
+   * Verifies the file. Rejects with CORRUPT and one message that lists the damaged parts. `sound` is called with each
+   * chunk up to the first damaged one.
+   */
   async check(sound?: (chunk: Uint8Array) => void): Promise<void> {
     const found: string[] = [];
     for await (const { what, offset } of this.flaws(sound)) found.push(`${what} (at byte ${offset})`);
@@ -131,7 +136,7 @@ function damaged(path: string, what: string): QuorateError {
   return new QuorateError('CORRUPT', `${path} ${what}`, { details: { hint } });
 }
 
-/** Returns fewer bytes at the end of the file. */
+/** Reads `length` bytes at `offset`. Returns fewer bytes if the file ends before that. */
 async function readPart(file: FileHandle, offset: number, length: number): Promise<Buffer> {
   const part = Buffer.allocUnsafe(length);
   let filled = 0;
