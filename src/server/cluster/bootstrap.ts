@@ -47,7 +47,7 @@ export type Bootstrap = Linked &
   );
 
 export type BootstrapInput =
-  /** The first event, once: the content of the data directory. */
+  /** Sent once, as the first event. `stored` is the genesis record in the data directory, or null if there is none. */
   | { readonly type: 'start'; readonly stored: Genesis | null }
   /** A connection is complete: both sides have accepted the other's hello. */
   | { readonly type: 'linkUp'; readonly hello: Peer }
@@ -56,9 +56,9 @@ export type BootstrapInput =
   /** The record of the last `store` action is durable. */
   | { readonly type: 'stored' };
 
-/** Must be executed in order. */
+/** An effect of a bootstrap step. The caller must execute the actions of a step in order. */
 export type BootstrapAction =
-  /** From now on hellos carry this cluster id, and connections with another one are closed. */
+  /** From now on, put the record's cluster id in hellos, and close connections whose hello has another cluster id. */
   | { readonly type: 'announce'; readonly genesis: Genesis }
   /** Write the record to the identity file, then send the event `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
@@ -76,8 +76,8 @@ export interface BootstrapStep {
 export const NOT_STARTED: Bootstrap = { phase: 'fresh', linked: new Map() };
 
 /**
- * `drawn` is a random cluster id, 128 bits as 32 hex digits, for the case that this node founds the cluster. Each
- * process draws a new one.
+ * Applies one event, and returns the new state and the actions to execute. `drawn` is the cluster id that is used if
+ * this node founds the cluster: 128 random bits as 32 hex digits, different in each process.
  */
 export function bootstrapStep(
   self: BootstrapSelf,
@@ -121,7 +121,9 @@ function linkUp(self: BootstrapSelf, state: Bootstrap, hello: Peer, drawn: strin
   }
 }
 
-/** Only the node with the smallest id creates the record, and only if no node can have one already. */
+/**
+ * Creates the genesis record if this node has the smallest id, and all other voters are connected and have no record.
+ */
 function foundIfComplete(self: BootstrapSelf, state: Bootstrap, drawn: string): BootstrapStep {
   const incarnations = new Map([[self.nodeId, self.incarnation]]);
   for (const peer of state.linked.values()) {
@@ -160,7 +162,10 @@ interface Refusal {
   readonly message: string;
 }
 
-/** Refuses a record that was not made for this directory, or whose sender is not part of it. */
+/**
+ * Returns why a genesis record is refused, or null. The record must match this node's cluster name and voters, and must
+ * list both this data directory and the sender's.
+ */
 function notOurs(self: BootstrapSelf, genesis: Genesis, sender: Peer | undefined): Refusal | null {
   const ids = genesis.voters.map((voter) => voter.id).toSorted();
   const sameVoters = ids.length === self.voters.length && ids.every((id, place) => id === self.voters[place]);
@@ -194,7 +199,8 @@ function stored(state: Bootstrap): BootstrapStep {
 }
 
 /**
- * Sends the record to nodes that had none when they connected. If they got it meanwhile, a second one changes nothing.
+ * Returns the actions that send the genesis record to the founding members that had none when they connected. A node
+ * that has received the record meanwhile ignores the duplicate.
  */
 function handOut(genesis: Genesis, peers: readonly Peer[]): readonly BootstrapAction[] {
   const members = new Map(genesis.voters.map((voter) => [voter.id, voter.incarnation]));

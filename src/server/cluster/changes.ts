@@ -20,20 +20,23 @@ export interface MemberWish {
 }
 
 export interface Applicant extends MemberRecord {
-  /** The member whose data this node has found to be lost; null if it is unknown. */
+  /** The former member whose data directory the applicant reports as lost; null if it reports none. */
   readonly replaces: MemberId | null;
 }
 
 export interface Situation {
   readonly status: Pick<RaftStatus, 'id' | 'membership' | 'leader' | 'role' | 'mayReconfigure'>;
-  /** The records of the current members. */
+  /** The id and peer address of each current member. */
   readonly roster: readonly MemberRecord[];
   readonly isUp: (id: MemberId) => boolean;
   /** How long the member has not been connected to this node. */
   readonly awayMs: (id: MemberId) => Millis;
 }
 
-/** A node that only restarts is back sooner, with its data. Safety does not depend on this value. */
+/**
+ * A member must be disconnected for this long before a node with the same name and a new data directory may replace it.
+ * A node that merely restarts is back sooner, with its data. Safety does not depend on this value.
+ */
 const AWAY_MS: Millis = 5_000;
 
 /**
@@ -52,7 +55,10 @@ export function membershipFor(wish: MemberWish, situation: Situation): Membershi
   return next;
 }
 
-/** The node joins when it asks to, which it does every second. */
+/**
+ * Returns a membership that lists the name as invited, or null if the name is already known. The node becomes a learner
+ * at its next join request, which it sends every second.
+ */
 function invited(name: string, { status, roster }: Situation): Membership | null {
   const { membership } = status;
   const names = namesIn(membership);
@@ -90,8 +96,8 @@ export function notLetIn(name: string): string {
 }
 
 /**
- * Returns a membership in which the applicant is a learner. When it has caught up, it replaces the voter with the same
- * name (promotions.ts). Returns a sentence if it has to wait.
+ * Returns a membership in which the applicant is a learner, or a message that says why the applicant cannot join now.
+ * When the learner has caught up, it becomes a voter and replaces any voter with the same name (promotions.ts).
  */
 export function admissionOf(applicant: Applicant, situation: Situation): Membership | string {
   const { status, roster, isUp, awayMs } = situation;
@@ -116,14 +122,14 @@ export function admissionOf(applicant: Applicant, situation: Situation): Members
   };
 }
 
-/** Returns the addresses of the other nodes. Unknown ones are empty. */
+/** Returns the known peer addresses of all nodes except `name`. */
 function addressesBut(name: string, roster: readonly MemberRecord[]): readonly string[] {
   return roster.flatMap(({ id, address }) => (nameOf(id) === name || address === '' ? [] : address));
 }
 
 /**
- * Returns a membership with the new address of a member that another node has reached there, or null if it is already
- * known.
+ * Returns a membership with the new address of a member that has moved. Returns null if the address is unchanged or
+ * unreachable for the others, or if the membership cannot change now.
  */
 export function relocationOf(
   { id, address }: MemberRecord,
@@ -135,7 +141,10 @@ export function relocationOf(
   return { ...status.membership, roster: roster.map((each) => (each === known ? { id, address } : each)) };
 }
 
-/** Returns a membership with the highest feature level that all members support, or null if it is in force already. */
+/**
+ * Returns a membership with the highest feature level that all members support, or null if the level cannot be raised
+ * now.
+ */
 export function raisedLevelOf(
   { status, roster }: Situation,
   supported: Pick<SupportedLevels, 'commonTo'>,

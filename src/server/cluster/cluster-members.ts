@@ -1,10 +1,11 @@
 /**
  * The members of the cluster as this node knows them: first from the genesis record, and after the first change from
- * the log. Other nodes get this information here when they ask to join.
+ * the log. This class also answers join requests (`placeWanted`), which other nodes send every second:
  *
- *   n4 is new, or n3 has lost its data       asks every second (placeWanted). The leader adds it, or says why not yet
- *                                            the answer is `admitted` when the change is committed: the node is a learner
- *   n3 was replaced while it was away        the answer is `refuse` with EPOCH_FENCED, based on a committed membership only
+ *   the asking node                   the answer
+ *   is new, or has lost its data      the leader adds it as a learner, or says why it cannot yet. The answer is
+ *                                     `admitted` once that change is committed
+ *   was replaced while it was away    `refuse` with EPOCH_FENCED, based only on a committed membership
  */
 import type { Explain } from '../../raft/contract/explain.ts';
 import type { MembersInForce } from '../../raft/contract/io.ts';
@@ -43,7 +44,7 @@ const ADDRESS_BYTES_MAX = 255;
 export interface MemberFacts {
   /** The node's name. */
   readonly id: string;
-  /** null before there is a cluster. */
+  /** The member id (name and incarnation); null before the cluster is founded. */
   readonly member: MemberId | null;
   readonly peer: string;
   readonly role: 'voter' | 'learner' | 'leaving';
@@ -71,11 +72,14 @@ export class ClusterMembers {
   readonly #directory: Directory;
   readonly #effects: MembersEffects;
   /**
-   * The current membership in this log if it is not committed: a change in progress, or one that another leader has
-   * overwritten.
+   * The newest membership in this node's log if it is uncommitted, otherwise null. It is a change in progress, or a
+   * change that a later leader has discarded without this node knowing yet.
    */
   #open: MembershipAt | null = null;
-  /** The newest committed membership, from the log, the directory or another node. null stands for the founders. */
+  /**
+   * The newest committed membership, from the log, the data directory or another node. null means that the membership
+   * of the genesis record applies.
+   */
   #told: MembershipAt | null;
   readonly #whereabouts = new Whereabouts();
 
@@ -90,7 +94,7 @@ export class ClusterMembers {
     return this.#directory.identity.genesis;
   }
 
-  /** null while this node is not a member of a cluster. */
+  /** The newest committed membership; null while this node is not a member of a cluster. */
   get #committed(): MembershipAt | null {
     return this.#told ?? (this.#genesis === null ? null : genesisMembership(this.#genesis));
   }
@@ -102,21 +106,25 @@ export class ClusterMembers {
   }
 
   /**
-   * The feature level of the cluster. A raised level is used only once it is committed, because then no other leader can
-   * have taken it back.
+   * The feature level of the cluster. A raised level is used only once it is committed, because a new leader could
+   * still discard an uncommitted one.
    */
   get level(): number {
     return this.#committed?.membership.level ?? FIRST_LEVEL;
   }
 
-  /** Throws FORMAT_UNSUPPORTED if the leader has raised the level above that of this version. */
+  /**
+   * Applies a membership change from the core: updates the peer connections, and stores the membership if it is
+   * committed. Throws FORMAT_UNSUPPORTED if this version does not support the membership's feature level.
+   */
   changed({ membership, index, isCommitted }: MembersInForce, links: Links): void {
     assertLevel(membership, this.#effects.levels, `cluster "${this.#settings.clusterName}"`);
     const isNew = index > (this.#committed?.index ?? 0);
     this.#open = isNew && !isCommitted ? { membership, index } : null;
     if (isNew && isCommitted) this.#told = { membership, index };
     this.#link(links);
-    // An uncommitted membership is not stored: if it is overwritten, it would seem newer than its replacement.
+    // An uncommitted membership is not stored: if a new leader overwrote it, its index could make it seem newer than
+    // the membership that replaced it.
     if (!isCommitted || membership.roster === undefined) return;
     if ((this.#directory.identity.membership?.index ?? 0) >= index) return;
     this.#directory.saveMembership({ membership, index }).catch((error: unknown) => {
@@ -125,8 +133,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Another node has sent a committed membership. It takes precedence over uncommitted ones, wherever they are in this
-   * log.
+   * Adopts and stores a committed membership that another node has sent, if it is newer than the known one. It replaces
+   * an uncommitted membership in this node's log with the same or a lower index.
    */
   async heard(told: MembershipAt, links: Links): Promise<void> {
     if (told.index <= (this.#committed?.index ?? 0)) return;
@@ -154,12 +162,12 @@ export class ClusterMembers {
     return { peers, members, level: this.level };
   }
 
-  /** The newest first. */
+  /** The uncommitted membership, if there is one, followed by the committed membership. */
   get #memberships(): readonly Membership[] {
     return [this.#open, this.#committed].flatMap((each) => each?.membership ?? []);
   }
 
-  /** The nodes that may know more than this one. */
+  /** The addresses of all other known nodes, from the settings and the memberships. Join requests are sent to them. */
   get others(): readonly PeerAddress[] {
     const { id: self, peers } = this.#settings;
     const { replaces } = this.#directory.identity;
@@ -196,7 +204,7 @@ export class ClusterMembers {
   }
 
   /**
-   * The list for people, with one entry for each name. A learner that is to replace a voter has no entry of its own.
+   * The members for display, with one entry for each name. A learner that will replace a voter has no entry of its own.
    */
   get list(): readonly MemberFacts[] {
     const [membership] = this.#memberships;
@@ -209,7 +217,9 @@ export class ClusterMembers {
     return [...found.values()].toSorted((one, other) => (one.id < other.id ? -1 : 1));
   }
 
-  /** Answers a node that asks to join. `core` is null if this node has none. Only the leader can add nodes. */
+  /**
+   * Answers a join request. `core` is null while this node's consensus core is not running. Only the leader adds nodes.
+   */
   answer(question: PlaceWanted, core: ChangingCore | null, links: Links): PeerMessage {
     const answer = this.#answer(question, core);
     const id = memberId(question.nodeId, question.incarnation);
@@ -221,18 +231,20 @@ export class ClusterMembers {
   }
 
   /**
-   * Another member has forwarded the request of a new node, or of one that it has reached at the address in the
-   * request.
+   * Handles a join request that another member has forwarded; only the leader acts on it. The request is either from a
+   * new node, which is added, or from a member that was reached at a new address, which is written to the log.
    */
   passedOn(question: PlaceWanted, core: ChangingCore | null): void {
     if (!isLeading(core) || this.#answer(question, core).type !== 'admitted') return;
-    // A new node was added meanwhile, and nobody has reached it at this address yet.
+    // Do not store the address from a new node's request: no member has confirmed that the node is reachable there.
     if (question.memberSince === null) return;
     const { nodeId, incarnation, address } = question;
     post(core, relocationOf({ id: memberId(nodeId, incarnation), address }, this.#situation(core)));
   }
 
-  /** Returns the requests of members that were reached at a new address, while all others still have the old one. */
+  /**
+   * Returns the join requests of members that this node has reached at a new address, while the log has the old one.
+   */
   moved(reachedAt: (name: string) => string | null): readonly PlaceWanted[] {
     return this.#whereabouts.confirmed(reachedAt, (id) => this.#whereIs(id));
   }
@@ -265,7 +277,7 @@ export class ClusterMembers {
       );
     if (memberSince !== null && committed.index > memberSince)
       return refuse('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
-    // The node may know only this one.
+    // A follower also tells an unknown node how to get added, because that node may not have the leader's address.
     const isKnown = memberSince !== null || namesIn(committed.membership).has(name);
     if (!isLeading(core)) return isKnown ? this.#sendToLeader(core) : refuse('WRONG_NODE', notLetIn(name));
     const replaces = question.replaces === null ? null : memberId(name, question.replaces);
@@ -291,8 +303,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Returns the address in the log, the one in the settings, and the one that the node itself sent. After a move only
-   * one of them is right.
+   * Returns all addresses to try for a node: from the log, from the settings, and from the node's own join request.
+   * After the node has moved, some of these addresses are outdated.
    */
   #addressesOf(name: string): readonly PeerAddress[] {
     const records = this.#records.filter(({ id }) => nameOf(id) === name).map(({ address }) => address);
@@ -309,7 +321,7 @@ export class ClusterMembers {
     return [...this.#memberships.flatMap(({ roster }) => roster ?? []), ...(replaces?.roster ?? [])];
   }
 
-  /** Empty if the address is unknown. */
+  /** Returns a member's peer address from the roster, or else from the settings; '' if the address is unknown. */
   #whereIs(id: MemberId): string {
     const record = this.#records.find((each) => each.id === id);
     if (record !== undefined) return record.address;
@@ -330,12 +342,12 @@ function post(core: ChangingCore, membership: Membership | null): void {
 function isAddress(text: string): boolean {
   const parsed = addressKind.parse(text);
   const isPlain = parsed.ok && addressKind.show(parsed.value) === text && text.length <= ADDRESS_BYTES_MAX;
-  // `node.1` looks like a host name, but a WebSocket to it throws. Every node that connects to it would fail at each
-  // start.
+  // `node.1` looks like a host name, but is not valid in a URL, so opening a WebSocket to it throws. With that address
+  // in the log, every node that dials it would fail at each start.
   return isPlain && URL.canParse(`ws://${text}`);
 }
 
-/** The list before there is a cluster. */
+/** Returns the member list that is shown before the cluster is founded: the peers in the settings. */
 export function listOf({ peers }: NodeSettings): readonly MemberFacts[] {
   return peers.map(({ id, address }) => ({ id, member: null, peer: formatEndpoint(address), role: 'voter' }));
 }

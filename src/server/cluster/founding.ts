@@ -8,10 +8,10 @@ import { bootstrapStep, NOT_STARTED } from './bootstrap.ts';
 import type { Bootstrap, BootstrapAction, BootstrapInput, BootstrapSelf } from './bootstrap.ts';
 
 export interface FoundingEffects {
-  /** Rejects if the record could not be made durable. */
+  /** Writes the genesis record to the data directory. Rejects if the record could not be made durable. */
   store(genesis: Genesis): Promise<void>;
   founded(genesis: Genesis): void;
-  /** The disk failed. */
+  /** Called if the genesis record could not be written to disk. */
   failed(error: unknown): void;
 }
 
@@ -37,7 +37,7 @@ export class Founding {
     this.#effects = effects;
   }
 
-  /** Describes for people what a node that has not joined is waiting for. */
+  /** A status message that says what this node is waiting for before it can serve. */
   get waitingFor(): string {
     if (this.#state.phase !== 'fresh') return 'opening the log';
     const { linked } = this.#state;
@@ -92,7 +92,7 @@ export class Founding {
         this.#effects.founded(action.genesis);
         break;
       case 'reject':
-        // A node that is not a member of that cluster asks to join it (place-search.ts).
+        // Nothing to do: a node that the genesis record does not list asks to join the cluster (place-search.ts).
         break;
     }
   }

@@ -6,8 +6,8 @@ import type { NodeDirectory, NodeHost } from '../contract/host.ts';
 import type { NodeSettings } from '../config/settings.ts';
 
 /**
- * Rejects with the errors of `openDataDirectory`, and with WRONG_CLUSTER, CONFIG_INVALID or INVALID_ARGUMENT. Then
- * nothing is left open.
+ * Opens the data directory and checks it against the settings. Rejects with the errors of `openDataDirectory`, and with
+ * WRONG_CLUSTER, CONFIG_INVALID or INVALID_ARGUMENT. After a rejection the directory is closed.
  */
 export async function openOwnDirectory(host: NodeHost, settings: NodeSettings): Promise<NodeDirectory> {
   const directory = await host.openDirectory(settings);
@@ -21,7 +21,10 @@ export async function openOwnDirectory(host: NodeHost, settings: NodeSettings): 
   throw refusal;
 }
 
-/** With another cluster name every other node would refuse this one, and it would wait forever. */
+/**
+ * Returns an error if the cluster name in the settings differs from the stored one. All other nodes would refuse such a
+ * node, and it would wait forever.
+ */
 function otherCluster({ clusterName, dataDir }: NodeSettings, genesis: Genesis): QuorateError | null {
   if (clusterName === genesis.clusterName) return null;
   return new QuorateError(
@@ -32,12 +35,12 @@ function otherCluster({ clusterName, dataDir }: NodeSettings, genesis: Genesis):
 }
 
 /**
- * The members come from the cluster, but the addresses of the founders come from the settings. The settings may also
- * list nodes that are not members yet.
+ * Returns an error if the `peers` setting lacks a founding member whose address is not stored anywhere else. The
+ * setting may also list nodes that are not members yet.
  */
 function unknownAddress({ peers }: NodeSettings, { genesis, membership }: Identity): QuorateError | null {
-  // After the first change of members the log has the addresses. Until then there are none, even if another node has
-  // sent the members.
+  // After the first membership change, the roster has all addresses. Until then there is no roster, even in a
+  // membership that another node has sent.
   if (genesis === null || membership?.membership.roster !== undefined) return null;
   const given = peers.map(({ id }) => id);
   const missing = genesis.voters.filter(({ id }) => !given.includes(id)).map(({ id }) => id);

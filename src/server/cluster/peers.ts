@@ -22,8 +22,8 @@ import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions } from './link-options.ts';
 
 /**
- * After this many election timeouts without a leader, and at most after twice as many, a node asks for the current
- * members.
+ * A node that has no leader asks the other nodes for the current membership. It does so after at least this many
+ * election timeouts, and at most twice as many.
  */
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
@@ -31,13 +31,13 @@ export interface PeersEffects {
   /** Passes an event to the consensus core. */
   post(event: LoopEvent): void;
   core(): RunningCore | null;
-  /** Called once: the cluster is known and the record is durable. */
+  /** Called once, when the genesis record of the cluster is durable on this node. */
   founded(genesis: Genesis): void;
   /** A cluster has accepted this node as a member. */
   admitted(genesis: Genesis, membership: MembershipAt): void;
-  /** The cluster has permanently replaced or removed this directory. */
+  /** Called when the cluster has permanently replaced or removed the member with this data directory. */
   replaced(why: string): void;
-  /** The factor by which the permitted silence of other nodes is longer than usual. */
+  /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   patience(): number;
   /** This node can never join the cluster, or the disk failed. */
   failed(error: unknown): void;
@@ -57,7 +57,7 @@ export class Peers {
   readonly linked = new Map<MemberId, string>();
   /** The member id, with its incarnation, of each connected name. */
   readonly #ids = new Map<string, MemberId>();
-  /** When each member disconnected. For members that were never connected, when this object was created. */
+  /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
   readonly #goneSince = new Map<MemberId, Millis>();
   readonly #supportedLevels: SupportedLevels;
   readonly #startedAt: Millis;
@@ -126,7 +126,7 @@ export class Peers {
     );
   }
 
-  /** Describes for people what a node that is not a member yet is waiting for. */
+  /** A status message that says what this node is waiting for while it is not a member yet. */
   get waitingFor(): string {
     const { replaces } = this.#identity;
     const { refusal } = this.#search;
@@ -147,13 +147,13 @@ export class Peers {
     this.#search.start();
   }
 
-  /** For `onConnection` of the listener. */
+  /** Accepts an incoming peer connection. `certified` is the node that the peer's certificate names, if TLS is used. */
   accept(socket: FrameSocket, certified?: string): void {
     if (this.#mayFound) this.#links.accept(socket, certified);
     else socket.terminate();
   }
 
-  /** Sends only if the connected incarnation is the one that the message is for. */
+  /** Sends a message to a member. The message is dropped unless exactly that incarnation of the node is connected. */
   send(peer: MemberId, message: PeerMessage): void {
     if (this.linked.has(peer)) this.#links.send(nameOf(peer), message);
   }
@@ -171,7 +171,10 @@ export class Peers {
     await this.#links.close();
   }
 
-  /** The cluster may have been founded meanwhile, with this node. */
+  /**
+   * Handles the answer that this node is a member. A fresh node joins the cluster. A node that has a genesis record,
+   * perhaps received after it asked, only updates its membership.
+   */
   #admitted(genesis: Genesis, membership: MembershipAt): void {
     if (this.#identity.genesis === null && this.#founding.isFresh)
       return this.#effects.admitted(genesis, membership);
@@ -214,8 +217,9 @@ export class Peers {
   }
 
   /**
-   * Only the leader adds members, and a new node need not know it. So other nodes forward the request. The request of a
-   * member is forwarded by `#tellMoves`, once the node was reached at its new address.
+   * Answers a join request. Only the leader adds members, and a new node may not know the leader's address, so the
+   * request is also forwarded to all connected peers. The request of an existing member is forwarded later, by
+   * `#tellMoves`, once the member was reached at its new address.
    */
   #asked(question: PlaceWanted): PeerMessage {
     const answer = this.members.answer(question, this.#effects.core(), this.#links);
@@ -228,7 +232,10 @@ export class Peers {
     this.#links.flush();
   }
 
-  /** Without a leader, all other nodes. Otherwise the members that should have connected to this node but have not. */
+  /**
+   * Returns the nodes to ask for the membership. Without a reachable leader, these are all other nodes. Otherwise they
+   * are the members that should have connected to this node but have not.
+   */
   #silent(hasPlace: boolean): readonly PeerAddress[] {
     const core = this.#effects.core();
     if (hasPlace && core === null) return [];
@@ -251,7 +258,8 @@ export class Peers {
 
   #warned(warning: LinkWarning): void {
     if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
-    // No warning is needed: the fenced node asks to join, and the other one learns of the members.
+    // A peer's data directory was refused (INCARNATION_FENCED). That needs no warning: one of the two nodes has an
+    // outdated membership or must rejoin, and asking the other nodes resolves both cases.
     this.#search.hurry();
   }
 }

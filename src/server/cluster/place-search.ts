@@ -1,10 +1,11 @@
 /**
  * Asks the other nodes for membership (cluster-members.ts) in these cases:
  *
- *   the directory is new                     from the start until the node is a member
- *   there has been no leader for long        the members may have changed: the others may no longer connect to this node, or it was
- *                                            replaced or removed
- *   a member that should connect has not     this node may have moved, and the others still use its old address (whereabouts.ts)
+ *   the data directory is new          from the start until the node is a member
+ *   there was no leader for long       the members may have changed: the others may no longer connect to this node,
+ *                                      or this node was replaced or removed
+ *   a member has not connected here    this node may have moved, and the others still use its old address
+ *                                      (whereabouts.ts)
  */
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -21,28 +22,29 @@ import type { Genesis, PlaceWanted } from '../../wire/peer-protocol.ts';
 
 export interface PlaceSearchOptions {
   readonly clock: Clock;
-  /** Longer than an election. */
+  /** The interval for checking whether this node must ask for the membership. It is longer than an election takes. */
   readonly everyMs: Millis;
-  /** Returns the current request, because the node may have founded a cluster since the last one. */
+  /** Builds the join request. It is built anew each time, because the node may have become a member meanwhile. */
   readonly question: () => PlaceWanted;
-  /** Returns the nodes to ask now; none while everything is in order. */
+  /** Returns the nodes to ask now; none if there is a leader and all expected peers are connected. */
   readonly peers: () => readonly PeerAddress[];
-  /** Called every `everyMs`. */
+  /** Called at each periodic check, every `everyMs`. */
   readonly looked: () => void;
 }
 
 export interface PlaceSearchEffects {
   admitted(genesis: Genesis, membership: MembershipAt): void;
-  /** The cluster has permanently replaced or removed this directory. */
+  /** Called when the cluster has permanently replaced or removed the member with this data directory. */
   replaced(why: string): void;
-  /** Called with a message for people when the reason changes. */
+  /** Called with a log message whenever a peer gives a new reason why this node cannot join yet. */
   waits(why: string): void;
   failed(error: QuorateError): void;
 }
 
 /**
- * The connection to a machine that is gone may seem alive for up to 30 heartbeats (transport/link-tuning.ts), which is
- * less than twice `everyMs`. A real rival is reported again every second.
+ * This node stops if peers keep reporting another running process with its name for this long, and for at least twice
+ * `everyMs`. A shorter report may be false: a connection to a dead machine can seem alive for up to 30 heartbeats
+ * (transport/link-tuning.ts). A real duplicate is reported again every second.
  */
 const RIVAL_MS: Millis = 5_000;
 const RIVAL_SILENT_MS: Millis = 3_000;
@@ -51,12 +53,14 @@ export class PlaceSearch {
   readonly #links: PeerLinksOptions;
   readonly #options: PlaceSearchOptions;
   readonly #effects: PlaceSearchEffects;
-  /** By peer, without those that only know nothing. */
+  /**
+   * Each peer's latest reason for refusing this node. NO_QUORUM is left out: it says only that the peer cannot decide.
+   */
   readonly #refusals = new Map<string, string>();
   #seeker: PlaceSeeker | null = null;
   #cancelLook: Cancel = () => {};
   #wasInOrder = true;
-  /** Since when another process was reported to run under this node's name. */
+  /** The times of the first and the latest report that another process runs under this node's name. */
   #rival: { readonly since: Millis; readonly until: Millis } | null = null;
   #isStopped = false;
 
@@ -76,7 +80,10 @@ export class PlaceSearch {
     this.#lookLater();
   }
 
-  /** This node or another member refused a data directory, so the members may have changed. Asks without waiting. */
+  /**
+   * Asks for the membership at once. Called when a handshake has refused a data directory, which suggests that the
+   * members have changed.
+   */
   hurry(): void {
     if (this.#isStopped || this.#seeker !== null) return;
     this.#wasInOrder = false;
@@ -121,7 +128,7 @@ export class PlaceSearch {
     if (this.#isStopped) return;
     if (code === 'EPOCH_FENCED') return this.#effects.replaced(why);
     if (code === 'INCARNATION_FENCED') return this.#hasRival(why);
-    // Like a data directory of the same cluster, which this version refuses at the start.
+    // This version does not support the cluster's feature level. Stop, as for a data directory with such a level.
     if (code === 'PROTOCOL_MISMATCH') return this.#effects.failed(new QuorateError(code, why));
     const isKnown = this.#refusals.get(peer) === why;
     this.#refusals.delete(peer);

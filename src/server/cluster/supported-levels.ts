@@ -1,6 +1,7 @@
 /**
- * The feature levels that the members support (docs/storage.md#feature-levels). A member counts once it has been
- * connected for a while: a new version that fails right after its start can then still be replaced by the old one.
+ * Tracks the feature levels that the members support (docs/storage.md#feature-levels). A member's level counts only
+ * after the member has been connected for ten seconds. So if a new version fails right after its start, the level has
+ * not been raised yet, and the node can still be downgraded.
  */
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { HostClock } from '../contract/host.ts';

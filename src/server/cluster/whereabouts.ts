@@ -2,9 +2,10 @@
  * Finds members that have moved to another address. Of two nodes, the one with the smaller name connects. So a node
  * whose address is outdated for the others cannot repair this by itself:
  *
- *   n3 has moved     n1 connects to the old address. n3 notices that n1 is missing, and asks it for the members (place-search.ts)
- *   n1 is asked      it also tries the address in this request
- *   n1 reaches n3    it forwards the request to the leader, which appends the new address to the log
+ *   n3 has moved     n1 still dials the old address. n3 notices that n1 has not connected, and sends it a join request
+ *                    (place-search.ts)
+ *   n1 is asked      n1 now also dials the address in that request
+ *   n1 reaches n3    n1 forwards the request to the leader, which appends the new address to the log
  *
  * So an address gets into the log only after another member has reached the node there.
  */
@@ -17,8 +18,8 @@ import { isLoopback } from '../config/resolve.ts';
 interface Heard {
   readonly question: PlaceWanted;
   /**
-   * The address in the log at that time. The request can replace only this one. Otherwise two members that reach a node
-   * at different addresses would replace each other's for ever.
+   * The member's address in the log when the request arrived. The request may replace only that address. Otherwise two
+   * members that reach a node at different addresses would overwrite each other's address forever.
    */
   readonly replaces: string;
 }
@@ -26,7 +27,10 @@ interface Heard {
 export class Whereabouts {
   readonly #heard = new Map<MemberId, Heard>();
 
-  /** Returns true if the address is new. Call it only for members, to limit the memory. */
+  /**
+   * Stores a member's join request. Returns true if its address differs from that of the previous request. Call it only
+   * for members, so that the memory stays bounded.
+   */
   hear(id: MemberId, question: PlaceWanted, inLog: string): boolean {
     const isNew = this.#heard.get(id)?.question.address !== question.address;
     this.#heard.set(id, { question, replaces: inLog });
@@ -42,8 +46,8 @@ export class Whereabouts {
   }
 
   /**
-   * Returns the requests of members that were reached at a new address. `reachedAt` returns null if this node has not
-   * connected to them; `inLog` returns the address in the log.
+   * Returns the join requests of members that this node has reached at a new address. `reachedAt` returns the address
+   * at which this node has dialled a member, or null; `inLog` returns the member's address in the log.
    */
   confirmed(
     reachedAt: (name: string) => string | null,

@@ -2,14 +2,15 @@
  * Detects that a node runs on an older copy of its data directory. Such a directory looks sound by itself. So every
  * node remembers how many durable writes each of the others has reported:
  *
- *   on connecting, and twice a second  ─ durableWrites 812 ─►   the other node remembers this, and stores it now and then
- *   the node starts on an older copy   ─ durableWrites 790 ─►   the other node ignores its votes and acknowledgements
- *                                      ◄─ rememberedWrites 812  writes are missing here: the directory cannot be used
+ *   on connecting, and twice a second  ─ durableWrites 812 ─►   the peer remembers 812, and stores it periodically
+ *   the node starts on an older copy   ─ durableWrites 790 ─►   the peer ignores the node's votes and acknowledgements
+ *                                      ◄─ rememberedWrites 812  the node learns that its directory cannot be used
  *
- * Before a node reports its current number to another one for the first time, it reports the number that it found when
- * its log was opened. It may have written more since, and so be ahead of what the other node remembers.
+ * The first report to each peer has the count from when the log was opened, not the current count. Writes made since
+ * then could raise the count above what the peer remembers, and so hide the loss.
  *
- * Writes after the last report are known only to a leader, which remembers what was acknowledged to it (`youForgot`).
+ * Only a leader can detect the loss of writes made after the last report: it remembers what each follower has
+ * acknowledged, and sends `youForgot`.
  */
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { LogStore, RememberedWrites } from '../../storage/index.ts';
@@ -18,9 +19,15 @@ import type { PeerMessage } from '../../wire/peer-protocol.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 
-/** How much the others may lag behind. It is less than the time until a node that connects can start an election. */
+/**
+ * The interval at which this node reports its write count to its peers. It is shorter than the time until a node that
+ * has just connected can start an election.
+ */
 const SAY_EVERY_MS: Millis = 500;
-/** The same for what survives their restart. Each time costs a small synced file. */
+/**
+ * The interval at which the peers' write counts are saved, so that they survive a restart of this node. Each save
+ * writes and syncs a small file.
+ */
 const SAVE_EVERY_MS: Millis = 10_000;
 
 export interface WriteCountsOptions {
@@ -28,7 +35,9 @@ export interface WriteCountsOptions {
   readonly remembered: RememberedWrites;
   readonly save: (remembered: RememberedWrites) => Promise<void>;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
-  /** Another node remembers more writes than exist here. */
+  /**
+   * Called when a peer remembers more writes of this node than the data directory has: the directory is an older copy.
+   */
   readonly isOlderCopy: (by: MemberId, remembered: number) => void;
   readonly failed: (error: unknown) => void;
 }
@@ -37,15 +46,15 @@ export class WriteCounts {
   readonly #options: WriteCountsOptions;
   readonly #remembered: Map<string, number>;
   readonly #linked = new Set<MemberId>();
-  /** null while no log is open. */
+  /** The log whose write count is reported; null while no log is open. */
   #log: Pick<LogStore, 'writes'> | null = null;
-  /** The number of writes when the log was opened, and the nodes that were informed since. */
+  /** The write count when the log was opened. `#told` has the peers that have been sent this count. */
   #writesFound = 0;
   readonly #told = new Set<MemberId>();
-  /** Nodes whose data directory is an older copy, until they know it. */
+  /** Peers that have reported fewer writes than before. Their Raft messages are dropped. */
   readonly #forgetful = new Set<MemberId>();
   #isSaved = true;
-  /** A disk may block for longer than the interval, and two writes of the same file must not overlap. */
+  /** True while a save is in progress. A save may outlast the interval, and two writes of the file must not overlap. */
   #isSaving = false;
   #saving: Promise<void> = Promise.resolve();
   #cancel: Cancel = () => {};
@@ -67,7 +76,7 @@ export class WriteCounts {
     });
   }
 
-  /** Called before the core sends anything. */
+  /** Starts to report the write count of a newly opened log. Call it before the consensus core sends any message. */
   opened(log: Pick<LogStore, 'writes'>): void {
     this.#log = log;
     this.#writesFound = log.writes;
@@ -78,15 +87,15 @@ export class WriteCounts {
     this.#log = null;
   }
 
-  /** Resolves when no disk operation is in progress. */
+  /** Stops the periodic reports. Resolves when a save that is in progress has finished. */
   async close(): Promise<void> {
     this.#cancel();
     await this.#saving;
   }
 
   /**
-   * Returns the event without messages that must not count. When a node connects, this sends the number of writes
-   * before the core sends anything.
+   * Filters an event for the loop: removes the Raft messages of a peer that runs on an older copy of its data
+   * directory. When a peer connects, this also sends it the write count, before the core can send anything.
    */
   admit(event: LoopEvent): LoopEvent {
     if (event.type === 'peerDown') {
@@ -140,7 +149,10 @@ export class WriteCounts {
   }
 }
 
-/** Votes and acknowledgements are raft messages. */
+/**
+ * Returns true for a message that is safe to accept from a peer that has lost writes. Raft messages are not safe,
+ * because they include votes and acknowledgements.
+ */
 function isNoPromise({ type }: PeerMessage): boolean {
   return type !== 'raft';
 }
