@@ -4,7 +4,7 @@ import type { Caller, CallerWeights, ClientCaller } from '../../kv/contract/call
 import { callerAt, isCaller } from '../../wire/callers.ts';
 import { integer, type Kind } from './kinds.ts';
 
-/** Two bytes in an entry would allow more, but nobody needs a share above 99.9 %. */
+/** The range of a weight. A log entry could store more, but a weight of 1000 already gives a share of 99.9 %. */
 const weight = integer('count', 1, 1_000);
 const RULE =
   'callers as quorate session list shows them, each with a number from 1 to 1000: token:ci=10,cert:app=2,address:10.0.0.7=4';
@@ -24,7 +24,10 @@ export const callerWeights: Kind<CallerWeights> = {
   show: (value) => Array.from(value, ([caller, number]) => `${caller}=${number}`).join(','),
 };
 
-/** Returns null if the value has another type. A name may contain an equals sign, so the last one counts. */
+/**
+ * Splits the setting into pairs of caller and weight. Returns null if it is neither text nor an object. A caller's name
+ * may contain `=`, so each pair is split at its last `=`.
+ */
 function pairsOf(raw: unknown): readonly (readonly [text?: string, number?: unknown])[] | null {
   if (typeof raw === 'object' && raw !== null && !Array.isArray(raw)) return Object.entries(raw);
   if (typeof raw !== 'string') return null;
@@ -37,7 +40,7 @@ function pairsOf(raw: unknown): readonly (readonly [text?: string, number?: unkn
     ]);
 }
 
-/** Returns null if the text is not a client. An address may be written in another way than the node does. */
+/** Parses the name of a caller, and normalizes an IP address in it. Returns null if the text does not name a client. */
 export function callerOf(text = ''): ClientCaller | null {
   const [, address, network] = /^address:(.*?)(\/64)?$/u.exec(text) ?? [];
   if (address === undefined) return isCaller(text) && text !== 'node' ? text : null;

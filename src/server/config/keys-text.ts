@@ -16,17 +16,20 @@ const QUOTED = /^("(?:[^"\\]|\\.)*")(\*?)$/u;
 const PLAIN = /^([^"*][^"*]*)?(\*?)$/u;
 const BASE64 = 'b64:';
 
-/** For messages. */
+/** Keys in messages are truncated to this many characters. */
 const SHOWN_LENGTH_MAX = 80;
 
-/** Returns null if the text has none of these forms. */
+/** Parses a key (`config/db`) or a prefix (`config/*`) into a key range. Returns null if the text is invalid. */
 export function parseKeys(text: string): TextRange | null {
   const pattern = parsePattern(text);
   if (pattern === null) return null;
   return textRange(pattern.isPrefix ? prefixRange(pattern.key) : { start: pattern.key, end: null });
 }
 
-/** The same, for the names of locks as well. Only a prefix can be empty. */
+/**
+ * Parses a key or lock name, which is a prefix if it ends with `*`. Only a prefix may be empty. Returns null if the
+ * text is invalid.
+ */
 export function parsePattern(text: string): { readonly key: Bytes; readonly isPrefix: boolean } | null {
   const [, name, star] = QUOTED.exec(text) ?? PLAIN.exec(text) ?? [];
   const key = keyOf(name ?? '');
@@ -49,7 +52,10 @@ function keyOf(name: string): Bytes | null {
 
 const encoder = new TextEncoder();
 
-/** The reverse of `parseKeys`. Other ranges are described, for messages. Longer keys are cut. */
+/**
+ * Formats a key range in the syntax of `parseKeys`. A range that is neither one key nor a prefix is described in words.
+ * Keys longer than `lengthMax` are truncated.
+ */
 export function keysText({ start, end }: TextRange, lengthMax = SHOWN_LENGTH_MAX): string {
   const key = textBytes(start);
   const word = wordOf(key, lengthMax);

@@ -41,7 +41,7 @@ export const name: Kind<string> = {
   show: (value) => value,
 };
 
-/** Slashes at the end are removed, because `mv /data/ /data/.lost` is not possible. */
+/** The path of a folder. Trailing slashes are removed, so that a suffix such as `.lost` can be appended to the path. */
 export const folder: Kind<string> = {
   metavar: 'DIR',
   parse: (raw) =>
@@ -150,8 +150,8 @@ export const peers: Kind<readonly PeerAddress[]> = {
 };
 
 /**
- * A pair may be repeated. Where all nodes get the same text, as in Kubernetes, each can name itself at its end, whether it
- * is one of the others or was added later.
+ * Removes duplicate pairs of id and address. In Kubernetes all nodes share one list, to which each node appends itself,
+ * whether it is already in the list or was added later.
  */
 function withoutRepeats<T>(pairs: readonly (readonly [string, T])[]): readonly (readonly [string, T])[] {
   return pairs.filter(
@@ -185,7 +185,7 @@ function memberOf(id: string, where: unknown, others: readonly PeerAddress[]): P
   return { id, address: parsed.value };
 }
 
-/** Text separated by commas, or a list in a file. */
+/** Returns the type of a list setting: comma-separated text, or a JSON array in a configuration file. */
 export function listOf(item: Kind<string>, metavar: string): Kind<readonly string[]> {
   return {
     metavar,

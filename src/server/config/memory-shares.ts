@@ -13,37 +13,41 @@ const MIB = 1_024 * 1_024;
 /** The memory of an idle node: Node.js, its code and LevelDB. */
 const IDLE_BYTES = 96 * MIB;
 
-/** For small values. */
+/** The minimum memory of a node whose values are limited to `SMALL_VALUE_BYTES`. */
 const SMALLEST_BYTES = 128 * MIB;
 const SMALL_VALUE_BYTES = 64 * 1_024;
-/** A value that is written is in many buffers at once: those of the client, the log, LevelDB and the other nodes. */
+/**
+ * The extra bytes of memory that a node needs for each byte of `valueBytesMax` above `SMALL_VALUE_BYTES`. A written
+ * value is in many buffers at once: for the client connection, the log, LevelDB and the other nodes.
+ */
 const FOR_EACH_VALUE_BYTE = 128;
 
 /**
- * Returns the least memory with which a node survives writes of the largest values that it accepts: 128 MiB with values up to
- * 64 KiB, and 248 MiB with the default of 1 MiB. Measured with 16 clients that write, and a restart after them
+ * Returns the least memory with which a node survives writes of the largest values that it accepts: 128 MiB with values
+ * up to 64 KiB, and 248 MiB with the default of 1 MiB. Measured with 16 writing clients, followed by a restart
  * (test/process/small-memory.test.ts).
  */
 export function smallestMemoryFor(valueBytesMax: number): number {
   return SMALLEST_BYTES + FOR_EACH_VALUE_BYTE * Math.max(0, valueBytesMax - SMALL_VALUE_BYTES);
 }
 
-/** One request of the largest default size, and several others. */
+/** The minimum memory for open requests: enough for one request of the default maximum size and several others. */
 const REQUESTS_MIN = 8 * MIB;
 
-/** All values are in bytes. */
+/** How the memory of a node is divided. All fields are in bytes. */
 export interface MemoryShares {
-  /** How much the heap may grow before all of it is collected. */
+  /** How much the heap may grow between two full garbage collections. */
   readonly garbage: number;
-  /** Requests that are not answered yet. */
+  /** The memory for requests that are not answered yet. */
   readonly requests: number;
   /**
-   * Current and historical values, before they go to the scratch file. There is more on larger machines (memory.ts).
+   * The minimum memory for current and historical values; values beyond the budget move to the scratch file. Larger
+   * machines get a larger budget (memory.ts).
    */
   readonly valuesMin: number;
-  /** Answers that clients have not taken, and their watches. */
+  /** The memory for answers that clients have not read yet, and for their watches. */
   readonly clients: number;
-  /** The newest log entries, for followers that were delayed. */
+  /** The memory for caching the newest log entries, which lagging followers will need. */
   readonly logTail: number;
 }
 

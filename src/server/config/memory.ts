@@ -28,9 +28,9 @@ export const MEMORY_BUDGET_BYTES: Setting<number> = {
 };
 
 /**
- * Measured in a container of 1 GiB: a node that is busy with large values uses up to 900 MiB in addition to those in
- * memory. Most of this is memory that V8 and LevelDB have not released yet (docs/limits.md). The rest is for keys and
- * the system's cache.
+ * Returns the default memory budget for values: half of the memory above 896 MiB, and at most 1 GiB. In a container of
+ * 1 GiB, a node that was busy with large values used up to 900 MiB besides the values, mostly memory that V8 and
+ * LevelDB had not released yet (docs/limits.md). The other half is for keys and the page cache.
  */
 export function memoryBudgetFor(memoryBytes: number): number {
   return Math.min(GIB, Math.max(sharesOf(memoryBytes).valuesMin, Math.floor((memoryBytes - 896 * MIB) / 2)));

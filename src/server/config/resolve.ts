@@ -20,7 +20,7 @@ export interface ResolvedSettings {
 /** The size of a request without key and value. */
 const REQUEST_OVERHEAD_BYTES = 512;
 
-/** Throws CONFIG_INVALID with the key, its value and what is allowed. */
+/** Validates the given settings and fills in defaults. Throws CONFIG_INVALID with the key, value and allowed range. */
 export function resolveSettings(input: SettingsInput): ResolvedSettings {
   const given = new GivenSettings(input);
   const id = given.require(table.ID);
@@ -91,7 +91,9 @@ export async function readSettingsFile(path: string): Promise<SettingsFile> {
   }
 }
 
-/** Node 20 reports only the position of a syntax error, and not always. */
+/**
+ * Returns `:LINE` for a JSON syntax error, or '' if the line is unknown. Node 20 reports at most a character offset.
+ */
 function lineOf(text: string, why: string): string {
   const position = /at position (\d+)/u.exec(why)?.[1];
   return position === undefined ? '' : `:${text.slice(0, Number(position)).split('\n').length}`;
@@ -106,7 +108,10 @@ function ownAddress(id: string, peers: readonly PeerAddress[]): HostPort {
   });
 }
 
-/** Other nodes cannot connect to an address like 0.0.0.0, which means all interfaces. */
+/**
+ * Returns the client address to advertise. A wildcard host such as 0.0.0.0 cannot be dialled, so it is replaced with
+ * the host of this node's peer address.
+ */
 function reachable(listen: HostPort, own: HostPort): HostPort {
   return listen.host === '0.0.0.0' || listen.host === '::' ? { host: own.host, port: listen.port } : listen;
 }
@@ -147,8 +152,8 @@ function checkTogether(settings: NodeSettings): void {
       `electionTimeoutMinMs is ${minMs} with heartbeatMs ${heartbeatMs}; allowed: 3 heartbeats (${3 * heartbeatMs}) or more`,
     );
   }
-  // Nodes choose a random timeout from this range. If it were too small, they would become candidates at the same time
-  // again and again.
+  // Nodes choose a random election timeout between the two bounds. If the range were too narrow, several nodes would
+  // become candidates at the same time again and again.
   if (maxMs < minMs + heartbeatMs) {
     throw invalid(
       `electionTimeoutMaxMs is ${maxMs} with electionTimeoutMinMs ${minMs}; allowed: a heartbeat above it (${minMs + heartbeatMs}) or more`,
@@ -160,7 +165,8 @@ function checkTogether(settings: NodeSettings): void {
       `requestBytesMax is ${limits.requestBytesMax}; allowed: ${least} or more, so that the largest key and value fit`,
     );
   }
-  // A node would refuse a larger request each time, or disconnect its client before the last byte.
+  // The largest request must fit into the memory for requests. Otherwise the node would always refuse it, or disconnect
+  // the client before the request has arrived completely.
   const most = Math.min(sharesOf(settings.memoryBytes).requests, memory.untakenBytesMax(limits));
   if (limits.requestBytesMax > most) {
     throw invalid(
@@ -169,7 +175,7 @@ function checkTogether(settings: NodeSettings): void {
   }
 }
 
-/** For ports without TLS. Throws CONFIG_INVALID. */
+/** Throws CONFIG_INVALID if a port listens beyond loopback and `insecure` is not set. Call it only if TLS is off. */
 export function refuseOpenPorts({
   insecure,
   clientListen,
@@ -189,7 +195,7 @@ function refuseOpenAddress(key: string, address: HostPort): void {
   });
 }
 
-/** Any name other than localhost may belong to another machine. */
+/** Returns true for loopback addresses and `localhost`. Any other host name may resolve to another machine. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }

@@ -20,7 +20,7 @@ export type Fallback<T> =
 export interface SettingRow extends Pick<Setting<unknown>, 'key' | 'group' | 'about'> {
   readonly metavar: string;
   readonly fallback: Fallback<string>;
-  /** Returns the value as on a command line. */
+  /** Validates a raw value. Returns it formatted as on a command line, or the rule that it violates. */
   check(raw: unknown): Parsed<string>;
 }
 

@@ -15,7 +15,7 @@ export interface NodeSettings {
   /** Opens the ports beyond loopback without TLS and authentication. */
   readonly insecure: boolean;
   /**
-   * The folder with this node's certificate, its key and the CA. With it both ports use TLS.
+   * The folder with this node's certificate, its key and the CA certificate. If it is set, both ports use TLS.
    * @default null: no encryption and no authentication
    */
   readonly tls?: string | null;
@@ -31,7 +31,7 @@ export interface NodeSettings {
   readonly accessRules?: string | null;
   /**
    * The file for the audit trail.
-   * @default null: it is in the log
+   * @default null: audit records go to the node's logger
    */
   readonly auditFile?: string | null;
   /**
@@ -43,17 +43,17 @@ export interface NodeSettings {
   readonly electionTimeoutMinMs: number;
   readonly electionTimeoutMaxMs: number;
   readonly limits: NodeLimits;
-  /** 0 means that the disk is not watched. */
+  /** The disk space to keep free, in bytes. 0 disables the check of free space. */
   readonly diskReserveBytes: number;
   /**
    * The memory that this process may use: of the machine, or of its container if that has less. Infinity means no
    * limit.
    */
   readonly memoryBytes: number;
-  /** The part of it for values. */
+  /** The part of `memoryBytes` that may hold values. Values beyond it move to a scratch file. */
   readonly memoryBudgetBytes: number;
   readonly history: HistoryKept;
-  /** The least amount of log between two snapshots. */
+  /** The minimum number of bytes that are appended to the log between two snapshots. */
   readonly snapshotLogBytes: number;
   /** The exact origins of web pages that may connect; none by default. */
   readonly allowedOrigins: readonly string[];
@@ -95,8 +95,8 @@ export interface NodeLimits {
   readonly watchesPerConnectionMax: number;
   readonly clientMemoryBytes: number;
   /**
-   * How many callers some callers count as.
-   * @default one each
+   * The weights of callers. A caller with weight N gets N times the share of a normal caller in all fair limits.
+   * @default 1 for every caller
    */
   readonly callerWeights?: CallerWeights;
 }

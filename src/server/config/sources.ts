@@ -35,7 +35,7 @@ interface Given {
 
 export interface EffectiveSetting {
   readonly key: string;
-  /** null if the setting is required but not given. */
+  /** The value, formatted for display; null if the setting is required but not given. */
   readonly value: string | null;
   readonly source: Source;
 }
@@ -44,7 +44,7 @@ const KEYS = SETTINGS.map(({ key }) => key);
 const VARIABLES = KEYS.map(variableOf);
 const DEFAULT: Source = { from: 'default', name: 'default' };
 
-/** The given settings by key. All keys are known ones. */
+/** The settings from flags, variables and the configuration file, by key. The constructor throws for unknown keys. */
 export class GivenSettings {
   readonly #given = new Map<string, Given>();
 
@@ -58,7 +58,7 @@ export class GivenSettings {
     }
   }
 
-  /** Keys that begin with two slashes are comments, because JSON has none. */
+  /** Adds the settings of a configuration file. Keys that begin with `//` are skipped: they stand in for comments. */
   #addFile({ path, content }: SettingsFile): void {
     if (typeof content !== 'object' || content === null || Array.isArray(content)) {
       throw new QuorateError('CONFIG_INVALID', `${path} is not a JSON object of settings`);
@@ -71,9 +71,9 @@ export class GivenSettings {
   }
 
   /**
-   * An empty variable counts as not set, because container files often have such variables. Unknown variables are
-   * ignored unless they look like a misspelt setting: Kubernetes creates QUORATE_PORT and others for a service named
-   * quorate.
+   * Adds the settings from environment variables. An empty variable counts as not set, because container definitions
+   * often have empty variables. Unknown variables are ignored unless they look like a misspelt setting, because
+   * Kubernetes creates QUORATE_PORT and others for a service named quorate.
    */
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {
     for (const { key } of SETTINGS) {
@@ -136,7 +136,10 @@ function shown(fallback: SettingRow['fallback']): string | null {
   return fallback.type === 'value' ? fallback.value : `(${fallback.from})`;
 }
 
-/** Variables of other commands, and those that Kubernetes and others create for a service named quorate. */
+/**
+ * Returns true for a QUORATE_ variable that is not a node setting: it belongs to another command, or Kubernetes creates
+ * it for a service named quorate.
+ */
 function isForeign(variable: string): boolean {
   return (
     /^QUORATE_(?:PORT|SERVICE_HOST|SERVICE_PORT)(?:_|$)/.test(variable) ||
