@@ -9,12 +9,12 @@ export interface AuditRecord {
    * to keys in `auditWrites`.
    */
   readonly audit: 'admin' | 'refused' | 'write';
-  /** `*` stands for several callers. */
+  /** The caller that made the request. `*` marks a summary record for several callers. */
   readonly caller: Caller | '*';
-  /** Missing for actions of the node itself. */
+  /** The IP address of the client. Missing for actions of the node itself. */
   readonly address?: string | undefined;
   readonly operation: string;
-  /** In the form of the access rules. */
+  /** The affected keys, in the syntax of the access rules: `config/db` or `config/*`. */
   readonly keys?: readonly string[];
   /** What the operation is applied to, if that is not keys: a member, a lease, a revision. */
   readonly target?: string;
@@ -29,6 +29,6 @@ export interface Audit {
   record(record: AuditRecord): void;
   /** The number of records that were lost, because their file could not be written fast enough. */
   readonly dropped: number;
-  /** Resolves when the records are written, or after a second. */
+  /** Flushes the buffered records. Resolves when they are written, or after a second at the latest. */
   stop(): Promise<void>;
 }

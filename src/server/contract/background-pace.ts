@@ -1,26 +1,33 @@
 /**
- * Limits the speed of background work, so that clients do not wait for it. A node that catches up accepts data as fast
- * as it can get it, and a snapshot only has to be complete before the next one is due.
+ * Limits the rate of background work, so that it does not delay clients. Without a limit, a node that catches up would
+ * fetch data as fast as it can, and a snapshot has to be complete only before the next one is due.
  *
- *                        without writes                       with writes
- *   sending to others    80 MiB/s: most of a 1 Gbit/s link    10 MiB/s, plus twice the written amount, so the node catches up
- *   making a snapshot    2 MiB/s: there may be reads          the same, plus 0.6 times the written amount, so it is complete
- *                                                             shortly before the next one, after twice as much log
+ *                        without client writes    with client writes
+ *   sending to a peer    80 MiB/s                 10 MiB/s, plus twice the write rate, so that the peer catches up
+ *   making a snapshot    2 MiB/s                  2 MiB/s, plus 0.6 times the write rate
+ *
+ * 80 MiB/s is most of a 1 Gbit/s link. A snapshot is slow even without writes, because there may be reads. The next
+ * snapshot is due when the log has grown by twice the snapshot's size, so the factor 0.6 finishes shortly before that.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { HostClock } from './host.ts';
 
 const MIB = 1024 * 1024;
-/** After this long without a write, the first column applies. */
+/** After this long without a client write, the node counts as quiet and `quietBytesPerSecond` applies. */
 const QUIET_MS = 1_000;
-/** Up to this much unused time can be made up for, so a node that was away for a moment gets its data at once. */
+/**
+ * Unused rate accumulates for up to this long and allows a burst, so a peer that was away briefly catches up at once.
+ */
 const MADE_UP_MS = 2_000;
-/** The upper limit for one snapshot, whatever its size. History that it has not written yet stays in memory. */
+/**
+ * The rate is raised so that a snapshot of any size takes at most this many seconds. History that the snapshot has not
+ * written yet must stay in memory until then.
+ */
 const DONE_WITHIN_S = 15 * 60;
 
 interface Pace {
   readonly quietBytesPerSecond: number;
-  /** The speed while there are writes. */
+  /** The base rate of background work while clients write. */
   readonly bytesPerSecond: number;
   readonly perWrittenByte: number;
 }
@@ -31,12 +38,12 @@ export const MAKING: Pace = { quietBytesPerSecond: 2 * MIB, bytesPerSecond: 2 * 
 export class BackgroundPace {
   readonly #pace: Pace;
   readonly #clock: Pick<HostClock, 'now'>;
-  /** The bytes written since the node started. */
+  /** Returns the total size of the log entries that this node has applied, in bytes. */
   readonly #writtenBytes: () => number;
   #leastBytesPerSecond = 0;
   #seenBytes = 0;
   #seenAt: Millis = Number.NEGATIVE_INFINITY;
-  /** When the data that was already sent is within the limit again. */
+  /** The earliest time at which the next piece may be sent without exceeding the rate. */
   #freeAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(pace: Pace, clock: Pick<HostClock, 'now'>, writtenBytes: () => number) {
@@ -52,7 +59,7 @@ export class BackgroundPace {
     this.#freeAt = Math.max(this.#freeAt, this.#clock.now());
   }
 
-  /** Returns how long the next piece has to wait. */
+  /** Returns how many milliseconds the next piece of background work must wait to stay within the rate. */
   waitMs(): Millis {
     const now = this.#clock.now();
     const written = this.#writtenBytes() - this.#seenBytes;

@@ -1,19 +1,20 @@
 /**
- * Work that waits for its turn. Callers take turns, and the connections of a caller share its turns. So a caller with a
- * hundred connections has as many turns as one with a single connection, unless it has a weight (kv/contract/caller.ts).
+ * A round-robin queue of work. Callers take turns, and the connections of a caller share its turns. So a caller with a
+ * hundred connections gets as many turns as a caller with one. A caller with weight N gets N turns in a row
+ * (kv/contract/caller.ts).
  */
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 
 interface Group<Key, Work> {
-  /** The one whose turn is next comes first. */
+  /** The queued work of one caller, the oldest first. */
   readonly works: Map<Key, Work>;
-  /** The turns before the next caller's. */
+  /** How many more items this caller may take before the next caller has its turn. It starts at the caller's weight. */
   turnsLeft: number;
 }
 
 export class CallerTurns<Key, Work> {
   readonly #weights: CallerWeights | undefined;
-  /** The caller whose turn is next comes first. None is without work. */
+  /** The callers that have queued work, in round-robin order: the caller whose turn is next comes first. */
   readonly #callers = new Map<Caller, Group<Key, Work>>();
 
   constructor(weights: CallerWeights | undefined) {
@@ -42,7 +43,7 @@ export class CallerTurns<Key, Work> {
     return this.#callers.get(caller)?.works.get(key);
   }
 
-  /** Adds work after everything else of the caller. */
+  /** Appends work to the caller's queue. */
   add(caller: Caller, key: Key, work: Work): void {
     let group = this.#callers.get(caller);
     if (group === undefined) {
@@ -52,7 +53,10 @@ export class CallerTurns<Key, Work> {
     group.works.set(key, work);
   }
 
-  /** Removes and returns the work. This is a turn of its caller, which moves to the end after its last one. */
+  /**
+   * Removes and returns the work, which uses one turn of its caller. A caller that has used all its turns moves to the
+   * end of the round-robin order.
+   */
   take(caller: Caller, key: Key): Work | undefined {
     const group = this.#callers.get(caller);
     const work = group?.works.get(key);

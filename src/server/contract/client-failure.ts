@@ -4,14 +4,18 @@ import type { ErrorCode, ErrorDetails, Outcome } from '../../wire/errors.ts';
 import { nameOf } from '../../wire/member-id.ts';
 import type { LeaderView } from './leader-view.ts';
 
-/** When a retry makes sense: queues shorten quickly, and free disk space is checked once a second. */
+/**
+ * The retry delay that is suggested to clients, by error code. Queues drain quickly, and free disk space is checked
+ * once a second.
+ */
 const RETRY_AFTER_MS: Partial<Record<ErrorCode, Millis>> = { OVERLOADED: 50, NO_SPACE: 1_000 };
 
-/** `more` adds details to those that every error has. */
+/** The description of a failed request. `more` has error details in addition to the leader and the retry delay. */
 export type Why = readonly [code: ErrorCode, message: string, outcome: Outcome, more?: ErrorDetails];
 
 /**
- * Returns the error message for a client, with details that help it to continue. The id 0 means the whole connection.
+ * Builds the `failed` message for a client, with the current leader and a retry delay if they are known. `id` is the
+ * failed request, or 0 if the error concerns the whole connection.
  */
 export function clientFailure(
   { leader }: LeaderView,

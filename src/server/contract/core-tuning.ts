@@ -22,54 +22,68 @@ type AllTuning = CoreTuning & { readonly writesInFlightMax: number };
 
 export const CORE_LIMITS: AllTuning = {
   /**
-   * While one write is in progress, the next one collects entries. A second write in progress would only split them.
+   * The number of concurrent writes to the log on disk. While one write is in progress, new entries are collected for
+   * the next (group commit). A second concurrent write would only make the batches smaller.
    */
   writesInFlightMax: 1,
-  /** A client that sends one put after another sends the next one within this time. */
+  /**
+   * How long a new commit index may wait to be sent along with the next append. A client that sends one put after
+   * another causes that append within this time.
+   */
   commitDelayMs: 3,
   /**
-   * Several times the usual response time, so the other nodes are rarely asked. For a read this delay is hardly
-   * noticeable.
+   * To confirm a read, the leader first asks only a quorum, and the other followers after this delay. It is several
+   * times the usual response time, so the others are rarely asked, yet hardly noticeable for a read.
    */
   readHedgeMs: 5,
   /**
-   * Enough for a round trip at full load plus a turn's work on both sides, because the leader's clients wait for both.
-   * The next heartbeat discovers lost messages.
+   * The limit of unacknowledged appends to one follower. It covers a round trip at full load plus one turn of work on
+   * both nodes. The next heartbeat detects lost messages.
    */
   windowMessages: 64,
   windowBytes: 2 * 1024 * 1024,
   /**
-   * A frame of this size takes 52 ms at 10 Mbit/s, so a follower that catches up over such a link still gets
-   * heartbeats.
+   * The size limit of an append message. Sending this much takes 52 ms at 10 Mbit/s, so a follower that catches up over
+   * such a link still gets heartbeats.
    */
   appendBytesMax: 64 * 1024,
   /**
-   * An entry with several requests has at most the size of an append message and of a frame (transport/link-tuning.ts).
+   * The size limit of a log entry that batches several requests. It equals the size of an append message and of a frame
+   * (transport/link-tuning.ts).
    */
   entryBytesMax: 64 * 1024,
-  /** About 4 ms. A deletion that takes seconds is divided into such steps, with heartbeats and votes in between. */
+  /**
+   * The state machine executes at most this many steps in one turn, which takes about 4 ms. So a deletion that takes
+   * seconds is spread over many turns, with heartbeats and votes in between.
+   */
   stepsPerTurn: 2_048,
-  /** The same on all nodes, whatever their memory: a node that catches up refuses a log with more uncommitted data. */
+  /**
+   * The size limit for uncommitted entries in the log. It must be equal on all nodes, whatever their memory, because a
+   * node that catches up refuses a log with more uncommitted data than its own limit.
+   */
   uncommittedBytesMax: 64 * 1024 * 1024,
   /**
-   * Half a second of writes, for followers that were delayed. A follower that lacks more gets it from the disk, more
-   * slowly.
+   * The memory for caching the newest log entries for lagging followers: about half a second of writes. Older entries
+   * are read from disk, which is slower.
    */
   tailBytesMax: 16 * 1024 * 1024,
   checkInvariants: 'cheap',
   /**
-   * The lower limit for open requests of one kind. This is no load for any machine, and lets two busy clients send as
-   * many as they may.
+   * The adaptive limit of open reads, or of open writes, never falls below this number. Any machine can handle this
+   * many, and two busy clients can still use their full limit of requests in flight.
    */
   openMin: 512,
-  /** Less than a second's work, so that the first requests after a start do not time out before the limit is known. */
+  /**
+   * The initial limit of open reads, or of open writes. It is less than a second's work, so that the first requests
+   * after a start do not time out before the limit has adapted.
+   */
   openAtFirst: 8_192,
   /**
-   * The uncommitted data in the leader's log. Other requests wait in the fair queue. This is several times what a link
-   * or a disk processes at once, so neither runs out of work.
+   * The leader proposes at most this many uncommitted bytes; further requests wait in the fair queue. This is several
+   * times what a link or a disk processes at once, so neither becomes idle.
    */
   proposedBytesMax: 4 * 1024 * 1024,
-  /** The open requests of all clients together. */
+  /** The memory limit for the open requests of all clients together. */
   heldBytesMax: 256 * 1024 * 1024,
 };
 

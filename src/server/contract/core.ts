@@ -12,8 +12,8 @@ export interface RunningCore {
   readonly meters: Meters;
   readonly loop: { readonly view: LeaderView };
   post(event: LoopEvent): void;
-  /** Stops taking part: the state of this node may be wrong. */
+  /** Marks this node's state as wrong. From now on the state is neither saved as a snapshot nor sent to other nodes. */
   distrust(): void;
-  /** Fetches a snapshot of at least this index from another node. */
+  /** Fetches a snapshot from node `from` that includes at least the log entry `least`. */
   refetch(from: MemberId, least: LogIndex): void;
 }

@@ -7,18 +7,18 @@ import type { KvRecord, ScanQuery } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { prefixRange } from '../../wire/ranges.ts';
 
-/** Selects all records, the oldest first, without their values. */
+/** Returns a query for the keys of all records with this prefix, the oldest first. */
 export function allDated(prefix: string): ScanQuery {
   const range = prefixRange(Buffer.from(prefix));
   return { type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: false };
 }
 
-/** `date` is in milliseconds since 1970. */
+/** Returns the key of the record for `date`, which is in milliseconds since 1970. */
 export function datedKey(prefix: string, date: number): string {
   return `${prefix}${new Date(date).toISOString()}`;
 }
 
-/** Milliseconds since 1970; NaN if the key is another one. */
+/** Returns the date in a record's key, in milliseconds since 1970; NaN if no date follows the prefix. */
 export function dateOf(prefix: string, { key }: Pick<KvRecord, 'key'>): number {
   return Date.parse(Buffer.from(key).toString('utf8').slice(prefix.length));
 }
@@ -31,16 +31,17 @@ export class NewestDate {
   readonly #state: () => DatedState | undefined;
   #date = 0;
 
-  /** `state` returns undefined while the node has none. */
+  /** `state` returns the state machine, or undefined while the node has no state machine. */
   constructor(prefix: string, state: () => DatedState | undefined) {
     this.#prefix = prefix;
     this.#state = state;
   }
 
-  /** Milliseconds since 1970; 0 if there is no record. */
+  /** The date of the newest record, in milliseconds since 1970; 0 if there is no record. */
   get date(): number {
     const state = this.#state();
-    // A query would first complete the unfinished entry, which may take long.
+    // Return the cached date while a log entry is partly applied: a query would have to finish that entry first, which
+    // may take long.
     if (state === undefined || state.isUnfinished) return this.#date;
     const newest = { ...allDated(this.#prefix), limit: 1, reverse: true };
     const found = state.query(newest, { pageRecordsMax: 1, pageBytesMax: 1 });

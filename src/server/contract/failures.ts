@@ -1,4 +1,4 @@
-/** The error that the owner of a node gets when it stops by itself. */
+/** Builds the error that a node reports to the program that started it, when the node stops because of a failure. */
 import { QuorateError } from '../../wire/errors.ts';
 
 /** Returns the reason for a failure as a QuorateError. */
@@ -10,7 +10,7 @@ export function asQuorateError(cause: unknown): QuorateError {
 
 /** Returns the error for an exception in the loop. */
 export function brokenInvariant(error: unknown): QuorateError {
-  // A value that was not in memory could not be read.
+  // A QuorateError is not a bug, so it is passed on: a value could not be read back from the scratch file.
   if (QuorateError.is(error)) return error;
   const message = error instanceof Error ? error.message : String(error);
   return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });

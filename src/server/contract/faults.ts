@@ -2,22 +2,24 @@
 import type { Millis } from '../../raft/contract/types.ts';
 
 /**
- *   leader-pause     blocks the event loop. The others must detect the failure, as when a machine freezes or a cable is cut
- *   leader-isolate   closes the connections to other nodes and refuses new ones. The others notice at once, as when a process dies
+ * The faults that a drill can inject into the leader:
+ *
+ *   leader-pause     blocks the event loop. The other nodes need a timeout to notice, as when a machine freezes
+ *   leader-isolate   closes and refuses peer connections. The other nodes notice at once, as when a process dies
  */
 export const FAULTS = ['leader-pause', 'leader-isolate'] as const;
 
 export type FaultName = (typeof FAULTS)[number];
 
-/** Long enough for a normal election, and short enough not to harm a cluster by surprise. */
+/** The allowed and the default duration of a fault: long enough for an election, and too short to harm a cluster. */
 export const FAULT_MS = { min: 100, usual: 2_000, max: 5_000 } as const;
 
 export interface Faults {
-  /** Returns when the fault is over (leader-pause) or has begun (leader-isolate). */
+  /** Injects the fault. For leader-pause this blocks until the fault is over; for leader-isolate it returns at once. */
   strike(this: void, fault: FaultName, forMs: Millis): void;
   readonly now: () => Millis;
-  /** Milliseconds since 1970, for the record. */
+  /** Returns the time of day for the record of a drill, in milliseconds since 1970. */
   readonly date: () => number;
-  /** A member that the leader has not heard for longer counts as down. */
+  /** A follower counts as down, which prevents a drill, if the leader has not heard from it for longer than this. */
   readonly silentMsMax: Millis;
 }

@@ -1,6 +1,6 @@
 /**
- * Splits a list, in order, into groups of at most `bytesMax`. An item that alone exceeds it has its own group. No other
- * item follows one for which `isLast` returns true.
+ * Splits a list, in order, into groups of at most `bytesMax` bytes. A larger item gets a group of its own. An item for
+ * which `isLast` returns true ends its group.
  */
 export function groupByBytes<T>(
   items: readonly T[],

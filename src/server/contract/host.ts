@@ -23,30 +23,34 @@ export interface NodeHost {
   readonly clock: HostClock;
   /** A precise clock, only for measurements. */
   readonly preciseNow?: () => Millis;
-  /** The time of day, only for people. */
+  /**
+   * Returns the time of day in milliseconds since 1970. It is used only for display and records, never for timeouts.
+   */
   readonly wallNow?: () => Millis;
-  /** Unpredictable on a real machine. */
+  /** Returns random bytes. On a real machine they are cryptographically secure. */
   randomBytes(count: number): Uint8Array;
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
   /** Reports the free space for the data directory, or null if it is unknown. */
   freeBytes(dataDir: string, done: (bytes: number | null) => void): void;
-  /** The heap of the process, while one node runs. Without it memory is not watched. */
+  /** Starts to measure the heap of the process for this node. If this is missing, heap usage is not monitored. */
   readonly openHeap?: () => HeapMeter;
-  /** Returns the memory for another state machine of this node. */
+  /**
+   * Returns the storage for the values of a new state machine. Called for each state machine that this node creates.
+   */
   stateMemory(settings: NodeSettings): StateMemory;
   bind(settings: NodeSettings, handlers: ListenerHandlers): Promise<BoundListeners>;
   readonly dialPeer: DialPeer;
-  /** How long the node's certificate is still valid. Missing without TLS. */
+  /** Returns the milliseconds until the node's certificate or its CA expires. Missing without TLS. */
   readonly certificateValidMs?: () => Millis;
-  /** The number of refused requests for each kind of credential. */
+  /** Returns the number of requests that failed authentication, by the kind of credential that they had. */
   readonly unauthenticated?: () => ReadonlyMap<string, number>;
   /** Returns the name of the access token, or null if it is unknown. Missing without TLS. */
   readonly ownerOfToken?: (token: string) => string | null;
-  /** Missing if there are no access rules. Then every caller may do everything. */
+  /** The source of the access rules. If it is missing, every caller may do everything. */
   readonly rules?: RulesSource;
-  /** Without it, nothing is recorded. */
+  /** The audit trail. If it is missing, no audit records are written. */
   readonly audit?: Audit;
-  /** Present only if drills are allowed. */
+  /** Injects the faults of drills. Present only if drills are allowed. */
   readonly faults?: Faults;
   /** Overrides the core's own limits. */
   readonly coreTuning?: Partial<CoreTuning>;
@@ -57,9 +61,9 @@ export interface NodeHost {
    * @default LEVELS
    */
   readonly levels?: VersionRange;
-  /** @default SCRUB_PACE */
+  /** The rate and schedule of the background check for damaged data on disk. @default SCRUB_PACE */
   readonly scrubPace?: ScrubPace;
-  /** Gets each answered request while something subscribes to it. */
+  /** A channel on which each answered request is published, as long as the channel has subscribers. */
   readonly requests?: RequestChannel;
   /** Observes the core, for tests and the simulator. */
   readonly tap?: LoopTap;
@@ -67,9 +71,9 @@ export interface NodeHost {
 
 export interface RulesSource {
   readonly rules: AccessRules;
-  /** Why the rules cannot be replaced by those in their file; null if they are the same. */
+  /** The reason why the rules file cannot be loaded at present, so that older rules stay in force; otherwise null. */
   readonly fault: string | null;
-  /** Reports changes until `stop`. */
+  /** Calls `changed` with the new rules whenever the rules file has changed, until `stop`. */
   follow(clock: Pick<Clock, 'schedule'>, changed: (rules: AccessRules) => void): void;
   stop(): void;
 }
@@ -100,14 +104,16 @@ export interface HostClock extends Clock {
   endOfTurn(this: void, task: () => void): Cancel;
 }
 
-/** The methods are called within a turn and must not change anything. */
+/** Hooks with which tests and the simulator observe the loop. They are called within a turn and must change nothing. */
 export interface LoopTap {
   /** Called before the first turn, with the last entry that the state machine contains. */
   restored(last: Position): void;
   drained(output: Output): void;
   /** Called after the state machine has applied the entry. */
   applied(entry: Entry): void;
-  /** A read is answered from the current state. `ageMs` is -1 if its age is unknown. */
+  /**
+   * Called when a read is answered from the current state. `ageMs` is the staleness of that state, or -1 if unknown.
+   */
   read(level: ReadLevel, ageMs: Millis): void;
   /** Called at the end of a turn, before queued messages are sent. */
   turned(): void;
@@ -119,13 +125,13 @@ export function randomUint32(host: NodeHost): number {
 }
 
 export interface HeapMeter {
-  /** In bytes. If the heap needs more than this, the process ends. */
+  /** The heap limit in bytes. If the heap needs more than this, the process crashes. */
   readonly limitBytes: number;
-  /** Includes garbage. */
+  /** Returns the bytes in use on the heap, including garbage that is not collected yet. */
   usedBytes(): number;
-  /** Returns what remained after the last full collection, and how many there were. */
+  /** Returns the heap size after the last full garbage collection, and the number of full collections so far. */
   survived(): Survived;
-  /** Begins a full collection, unless one is in progress. */
+  /** Begins a full garbage collection, unless one is in progress. */
   collect(): void;
   stop(): void;
 }
@@ -137,10 +143,10 @@ export interface Survived {
 
 export interface ScrubPace {
   readonly bytesPerSecond: number;
-  /** From the start of the node to the first pass. */
+  /** The delay between the start of the node and the first scrub pass. */
   readonly firstMs: Millis;
-  /** From the end of one pass to the next. */
+  /** The pause between two scrub passes, if the earlier pass found no damage. */
   readonly everyMs: Millis;
-  /** The same after a pass that found damage. */
+  /** The pause before the next scrub pass, if the last pass found damage. */
   readonly againMs: Millis;
 }

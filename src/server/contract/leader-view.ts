@@ -1,11 +1,11 @@
 import type { Leadership, Role } from '../../raft/contract/io.ts';
 import type { MemberId, Millis, Term } from '../../raft/contract/types.ts';
 
-/** The cluster had no leader for a while, and elected one. A transfer of leadership is no loss. */
+/** Describes a failover: the cluster lost its leader and elected one again. A leadership transfer does not count. */
 export interface LeaderLoss {
   readonly from: string;
   readonly fromTerm: Term;
-  /** The same node as `from` if the leader had lost its majority and was elected again. */
+  /** The new leader. It equals `from` if the old leader lost its majority and was then elected again. */
   readonly to: string;
   readonly term: Term;
   /** When this node noticed that there was no leader. */
@@ -27,9 +27,9 @@ export class LeaderView {
   #linksEver = 0;
 
   /**
-   * The number of the first batch that a core sends to other nodes. It must be higher than all numbers of earlier cores
-   * of this process, because answers to those may still arrive on the same connections. It is based on the time: no
-   * core sends a thousand batches in a millisecond.
+   * The number of the first batch of writes or reads that this core forwards to a leader. It must exceed all batch
+   * numbers of earlier cores of this process, because answers to those batches may still arrive on the same
+   * connections. So it is derived from the clock: no core sends a thousand batches in a millisecond.
    */
   readonly firstBatch: number;
 
@@ -63,8 +63,8 @@ export class LeaderView {
   }
 
   /**
-   * Whether this node leads or is connected to the leader. A learner never becomes a candidate, and may still name a
-   * leader that has removed it.
+   * True if this node leads or is connected to the leader. Knowing a leader is not enough: a learner never starts an
+   * election, so it may still remember a leader that has removed it.
    */
   get isLed(): boolean {
     return this.isLeader || this.reachableLeader !== null;

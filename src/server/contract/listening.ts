@@ -1,4 +1,4 @@
-/** The two ports of a node, as it uses them. */
+/** The interface between a node and the listeners of its client port and its peer port. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
@@ -6,28 +6,32 @@ import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { FrameSocket, HttpRefusal } from '../../transport/index.ts';
 import type { Endpoint } from '../../wire/endpoints.ts';
 
-/** Determines the sender of a call from its headers. */
+/** Authenticates an HTTP/2 (gRPC) call by its headers. Returns its sender, or the refusal. */
 export type SenderOfCall = (headers: IncomingHttpHeaders) => HttpRefusal | CallSender;
 
 export interface CallSender {
   readonly caller: ClientCaller;
   readonly address: string;
   /**
-   * For a call that may last longer than the sender's credentials. `end` is called when they are no longer valid. Returns
-   * a function for the regular end of the call.
+   * Watches the sender's credentials during a long call: `end` is called when they expire or are revoked. Returns a
+   * function that stops watching, to be called when the call ends normally.
    */
   readonly follow: (end: () => void) => () => void;
 }
 
-/** `address` is that of the client, also behind a proxy in `trustedProxies`. */
+/**
+ * Callbacks for accepted connections and requests. `address` is the client's IP address, even behind a trusted proxy.
+ */
 export interface ListenerHandlers {
   onClient(socket: FrameSocket, caller: ClientCaller, address: string): void;
-  /** `certified` is the node that the certificate names; missing without TLS. */
+  /**
+   * Called for a new peer connection. `certified` is the node that the peer's certificate names; missing without TLS.
+   */
   onPeer(socket: FrameSocket, certified?: string): void;
   onHttp(request: IncomingMessage, response: ServerResponse, caller: ClientCaller, address: string): void;
-  /** The client speaks HTTP/2, so it is one of etcd. */
+  /** Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. */
   readonly onHttp2?: (socket: Socket, senderOf: SenderOfCall) => void;
-  /** See AdmissionRules. */
+  /** Returns true if web pages of this origin may read over HTTP. This allows neither writes nor WebSockets. */
   mayRead(origin: string): boolean;
 }
 

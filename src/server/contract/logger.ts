@@ -15,7 +15,7 @@ export interface Logger {
   isLevelEnabled?(level: string): boolean;
 }
 
-/** Returns the function that logs reasons at this level, or undefined while the level is off. */
+/** Returns a function that logs the reasons for decisions at this level, or undefined if the level is disabled. */
 export function explainAt(level: 'debug' | 'trace', log: Logger): Explain | undefined {
   if (log.isLevelEnabled?.(level) !== true) return undefined;
   return ({ peer = null, ...facts }, text) =>

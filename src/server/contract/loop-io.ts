@@ -15,7 +15,7 @@ import type { Meters } from '../metrics/meters.ts';
 import type { AuditRecord } from './audit.ts';
 import type { LoopTap } from './host.ts';
 
-/** Assigned outside of the loop, and never used again within one process. */
+/** Identifies a client connection. Ids are assigned outside of the loop, and never reused within one process. */
 export type ConnectionId = number;
 
 export type LoopEvent =
@@ -23,9 +23,9 @@ export type LoopEvent =
       readonly type: 'clientOpened';
       readonly connection: ConnectionId;
       readonly caller: Caller;
-      /** For the audit trail. Missing for requests of the node itself. */
+      /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
       readonly address?: string | undefined;
-      /** The client is within the process, so it cannot be lost without notice. */
+      /** True for a client in the same process. It cannot vanish unnoticed, so no idle timeout applies to it. */
       readonly isLocal?: boolean | undefined;
     }
   | {
@@ -34,13 +34,13 @@ export type LoopEvent =
       readonly messages: readonly ClientMessage[];
     }
   | { readonly type: 'clientClosed'; readonly connection: ConnectionId }
-  /** The client takes less than it is sent, or has caught up. */
+  /** The client has fallen behind in reading its answers (`isSlow`), or has caught up. */
   | { readonly type: 'clientSlow'; readonly connection: ConnectionId; readonly isSlow: boolean }
-  /** `client` is the peer's address for clients, as `host:port`. */
+  /** A peer has connected. `client` is the address of its client port, as `host:port`. */
   | { readonly type: 'peerUp'; readonly peer: MemberId; readonly client: string }
   /**
-   * `closed` means that the peer or its machine closed the connection. Otherwise this node gave it up, which says
-   * little about the peer.
+   * The connection to a peer has ended. `closed` is true if the peer or its machine closed it. Otherwise this node
+   * dropped the connection, and the peer may well be running.
    */
   | { readonly type: 'peerDown'; readonly peer: MemberId; readonly closed: boolean }
   | { readonly type: 'peerMessages'; readonly peer: MemberId; readonly messages: readonly PeerMessage[] }
@@ -52,22 +52,24 @@ export type LoopEvent =
   | { readonly type: 'rules'; readonly rules: AccessRules | null }
   /** This node is short of disk space or memory, or has enough again. A shortage is reported repeatedly. */
   | { readonly type: 'space'; readonly of: Resource; readonly isShort: boolean }
-  /** From `membershipFor`. Ignored if this node no longer leads. */
+  /** Proposes a new membership (cluster/changes.ts). Ignored if this node no longer leads. */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
-  /** Transfer leadership, answer open requests, then call `stopped`. */
+  /** Shuts the loop down: it transfers leadership, answers open requests, and then calls `stopped`. */
   | { readonly type: 'stop' }
   /** Make another node the leader, if it can take over at once. */
   | ({ readonly type: 'transfer' } & TransferRequest)
-  /** Clients have taken some of their answers after `AnswerMemory` had no room. */
+  /** Memory for answers may be free again, so reads that `AnswerMemory` had no room for can be retried. */
   | { readonly type: 'answersTaken' }
   /** If this node leads, make another one the leader as soon as possible. */
   | { readonly type: 'handOver' };
 
-/** The memory for answers that clients have not taken (client-memory.ts). */
+/** Accounts for the memory of answers that clients have not read yet (client-memory.ts). */
 export interface AnswerMemory {
-  /** If this returns false, reads of the caller must wait until `answersTaken`. */
+  /**
+   * Returns true if there is memory to answer a read of this caller. If not, its reads must wait for `answersTaken`.
+   */
   hasRoomFor(caller: Caller): boolean;
-  /** Reports the size of an answer in this turn. */
+  /** Reserves memory for an answer that was created in this turn and is not sent yet. */
   willSend(bytes: number): void;
 }
 
@@ -88,31 +90,33 @@ export interface LoopPorts {
   /** Closes the connection after everything was sent. */
   closeClient(connection: ConnectionId): void;
   stopped(): void;
-  /** Called after each entry, before the next one. At this point the state is the same on all nodes. */
+  /**
+   * Called after each log entry is applied, before the next one. All nodes have the same state after the same entry.
+   */
   applied(): void;
-  /** The digest of the state after an entry at which all nodes compare it. */
+  /** Called with the digest of the state after each log entry at which the nodes compare their digests. */
   readonly digested: (at: Position, digest: string) => void;
-  /** Adds a record to the audit trail. Missing if there is none. */
+  /** Adds a record to the audit trail. Missing if the node has no audit trail. */
   readonly audit?: ((record: AuditRecord) => void) | undefined;
-  /** Missing unless the log level is `debug`. */
+  /** Logs the reason for a decision. Missing unless the log level is `debug` or `trace`. */
   readonly explain?: Explain | undefined;
 }
 
 export interface NodeLoopOptions {
   readonly facts: ClusterFacts;
   readonly limits: NodeLimits;
-  /** The size of an entry with several requests. A larger request has its own entry. */
+  /** The size limit of a log entry that batches several requests. A larger request gets an entry of its own. */
   readonly entryBytesMax: number;
-  /** For each kind of request: the lower limit, and the limit at the start. See `Admission`. */
+  /** The minimum of the adaptive limit of open reads or writes; `openAtFirst` is its initial value. See `Admission`. */
   readonly openMin: number;
   readonly openAtFirst: number;
   readonly heldBytesMax: number;
-  /** The size of requests that are not committed yet. See `WritePath`. */
+  /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */
   readonly proposedBytesMax: number;
-  /** The steps for applying entries in one turn. See `Applier`. */
+  /** The maximum number of steps that the state machine executes in one turn. See `Applier`. */
   readonly stepsPerTurn: number;
   readonly history: HistoryKept;
-  /** The highest stamp in the stored log and in the state. */
+  /** The highest cluster time in the stored log and in the restored state, in milliseconds. */
   readonly clusterTimeMs: Millis;
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
@@ -131,9 +135,9 @@ export interface NodeLoopOptions {
 }
 
 export interface TransferRequest {
-  /** null selects the follower with the longest log among those that can take over. */
+  /** The name of the new leader. null selects the follower with the longest log among those that can take over. */
   readonly to: string | null;
-  /** Called once, within a turn, when there is a leader. Never called if the core stops before that. */
+  /** Called once with the outcome of the transfer, within a turn. Never called if the core stops before the outcome. */
   readonly answer: (outcome: TransferOutcome) => void;
 }
 
@@ -142,7 +146,7 @@ export type TransferOutcome =
       readonly ok: true;
       readonly leader: string;
       readonly term: Term;
-      /** The time between the two leaders, as the old one measured it. */
+      /** How long the cluster had no leader during the transfer, as the old leader measured it. */
       readonly leaderlessMs: Millis;
     }
   | { readonly ok: false; readonly reason: string };

@@ -4,7 +4,7 @@ import type { FactResult, Failure, KvRecord, QueryResult, Reply } from '../../kv
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
 import type { ServerMessage } from '../../wire/client-protocol.ts';
 
-/** The tuples, ids and numbers of a message or record. */
+/** The estimated encoded size of a message or record without keys and values: its framing, ids and numbers. */
 const OVERHEAD_BYTES = 64;
 
 export function messageBytes(message: ServerMessage): number {
@@ -35,7 +35,7 @@ function bytesOfFacts(result: FactResult): number {
   }
 }
 
-/** Each row also has some numbers. */
+/** Estimates the size of a list of leases, sessions or fences: each row has a caller's name and some numbers. */
 function callerBytes(rows: readonly { readonly caller: string }[]): number {
   return rows.reduce((bytes, { caller }) => bytes + OVERHEAD_BYTES + caller.length, 0);
 }
@@ -72,7 +72,10 @@ function recordsOfReply(reply: Reply): readonly (KvRecord | null)[] {
   }
 }
 
-/** If a condition fails, the answer contains the current record. Many clients at once may get a large one. */
+/**
+ * Returns the records in a failure. A CONFLICT contains the key's current record, which must be counted, because it may
+ * be large and go to many clients at once.
+ */
 function recordsOfFailure(failure: Failure): readonly (KvRecord | null)[] {
   if (failure.code === 'TXN_FAILED') return recordsOfFailure(failure.cause);
   return failure.code === 'CONFLICT' ? [failure.current] : [];

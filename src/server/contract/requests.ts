@@ -30,7 +30,7 @@ export interface WriteRequest extends RequestHead {
   readonly isConfined: boolean;
   readonly session: bigint;
   readonly sequence: number;
-  /** The encoding of the client, already checked. */
+  /** The operation as the client encoded it. It has already been validated. */
   readonly operation: Bytes;
   /** True from the moment the write may be in the log of some leader, until it is known to be lost. */
   mayApply: boolean;
@@ -41,7 +41,7 @@ export interface ReadRequest extends RequestHead {
   readonly level: WantedLevel;
   readonly minRevision: number;
   readonly query: AnyQuery;
-  /** The memory of the query. */
+  /** The estimated memory of the query, in bytes. */
   readonly bytes: number;
 }
 
@@ -91,14 +91,15 @@ export function readRequest({ connection, caller }: Sender, message: ReadMessage
 }
 
 /**
- * The interval for finding expired requests, because each check examines all open ones. They may end this much late.
+ * The minimum interval between two scans for expired requests, because a scan examines all open requests. So a request
+ * may time out this much after its deadline.
  */
 const LOOK_EVERY_MS = 5;
 
 /** The estimated memory of a request without its operation. */
 const REQUEST_OVERHEAD_BYTES = 256;
 
-/** The open requests of a caller. */
+/** The load of one caller: its weight, its connections with open requests, and the memory of those requests. */
 interface Load {
   readonly weight: number;
   connections: number;
@@ -112,12 +113,12 @@ export class RequestTable {
   readonly #emptied = new EmptiedMaps();
   #bytes = 0;
   readonly #weights: CallerWeights | undefined;
-  /** The callers with open requests, each with its connections. */
+  /** The load of each caller that has open requests. */
   readonly #busy = new Map<Caller, Load>();
-  /** The weights of these callers together. */
+  /** The sum of the weights of all callers that have open requests. */
   #busyWeight = 0;
   readonly #counts = { write: 0, read: 0 };
-  /** Never later than the earliest deadline of all open requests. */
+  /** A lower bound for the earliest deadline of all open requests. */
   #nextDeadline: Millis = Number.POSITIVE_INFINITY;
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #abandoned: (request: ClientRequest) => void;
@@ -166,14 +167,14 @@ export class RequestTable {
     return bytes;
   }
 
-  /** How many callers this caller counts as. */
+  /** Returns the weight of a caller: a caller with weight N gets N times the normal share. */
   weightOf(caller: Caller): number {
     return weightOf(this.#weights, caller);
   }
 
   /**
-   * Returns how many of `of` requests one connection may have open, if all active callers get the same for their weight,
-   * and so do the connections of each.
+   * Returns a connection's fair share of `of` open requests. The total is divided among the active callers by weight,
+   * and each caller's part equally among its active connections.
    */
   fairShare({ connection, caller }: Sender, of: number): number {
     const busy = this.#busy.get(caller)?.connections ?? 0;
@@ -206,7 +207,7 @@ export class RequestTable {
     return load;
   }
 
-  /** Returns true if the request was still open. Then the caller must answer it. */
+  /** Closes a request. Returns true if the request was still open; the code that calls this must then answer it. */
   settle(request: ClientRequest): boolean {
     if (request.settled) return false;
     request.settled = true;
@@ -226,7 +227,7 @@ export class RequestTable {
     return true;
   }
 
-  /** The client no longer waits for the answer. */
+  /** Closes a request without an answer, because its client has cancelled it. */
   cancel(connection: ConnectionId, id: RequestId): void {
     const request = this.#open.get(connection)?.get(id);
     if (request !== undefined) this.#abandon(request);

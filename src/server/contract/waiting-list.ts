@@ -10,7 +10,7 @@ export class WaitingList<R extends ClientRequest> {
   #requests: R[] = [];
   #lookThroughAt = LOOK_THROUGH_MIN;
 
-  /** Includes requests that may be settled. */
+  /** The length of the queue, including settled requests that have not been removed yet. */
   get length(): number {
     return this.#requests.length;
   }
