@@ -29,7 +29,7 @@ export interface DrillOrder {
 }
 
 export interface DrilledNode {
-  /** Undefined if drills are not allowed. */
+  /** Injects faults into this node. Undefined if drills are not allowed. */
   readonly faults: Faults | undefined;
   status(): NodeStatus;
   core(): {
@@ -40,14 +40,17 @@ export interface DrilledNode {
 }
 
 export interface BegunDrill extends DrillFacts {
-  /** The key of its record. */
+  /** The key under which the drill is recorded in the store. */
   readonly key: string;
 }
 
 export class Drills {
   readonly #node: DrilledNode;
   readonly #newest: NewestDate;
-  /** In this node's time. Until then the node may still believe that it leads. */
+  /**
+   * When the current fault ends, on this node's monotonic clock. Until then no other drill is allowed, although the
+   * isolated node may still believe that it leads.
+   */
   #struckUntil: Millis = 0;
 
   constructor(node: DrilledNode) {
@@ -55,7 +58,7 @@ export class Drills {
     this.#newest = new NewestDate(DRILLS_PREFIX, () => node.core()?.machine);
   }
 
-  /** Milliseconds since 1970; 0 if there was none. */
+  /** When the last drill began, in milliseconds since 1970; 0 if there was no drill. */
   get lastAt(): number {
     return this.#newest.date;
   }
@@ -67,7 +70,9 @@ export class Drills {
     return this.#facts(order);
   }
 
-  /** Stores the record. The caller must then call `strike`, after it has answered the request. */
+  /**
+   * Checks that a drill is allowed and stores its record. The caller must answer the request and then call `strike`.
+   */
   async begin(order: DrillOrder): Promise<BegunDrill> {
     const faults = this.#allowed();
     const { records, revision } = await this.#recorded(faults);
@@ -76,7 +81,7 @@ export class Drills {
     if (!(await this.#written(recordDrill(key, facts, records, revision)))) {
       throw refused('another drill has just begun');
     }
-    // A leader that was replaced meanwhile can still write, through the new one.
+    // Check again that this node leads: the write also succeeds if it was forwarded to a new leader.
     this.#allowed();
     return { ...facts, key };
   }
@@ -121,7 +126,7 @@ export class Drills {
       throw new QuorateError('INTERNAL', `a scan was answered with ${answer.type}`);
     const { records } = answer.result;
     const date = faults.date();
-    // A record with a future date was written with a wrong clock, or this node's clock is wrong.
+    // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is wrong.
     const last = records.findLast((record) => dateOf(DRILLS_PREFIX, record) <= date);
     const agoMs = last === undefined ? Infinity : date - dateOf(DRILLS_PREFIX, last);
     if (agoMs < BETWEEN_DRILLS_MS) {
@@ -132,7 +137,7 @@ export class Drills {
     return { records, revision: answer.revision };
   }
 
-  /** Returns whether the conditions of the transaction held. */
+  /** Executes the transaction through the log. Returns true if its conditions held. */
   async #written(txn: TxnOperation): Promise<boolean> {
     const answer = await this.#node.submit({
       type: 'write',

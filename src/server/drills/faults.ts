@@ -37,7 +37,7 @@ export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger):
   };
 }
 
-/** Sleeps instead of using a busy loop, because other processes need the processor. */
+/** Blocks the event loop for `forMs`. It sleeps instead of spinning, so that other processes can use the CPU. */
 function standStill(forMs: Millis): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, forMs);
 }

@@ -4,7 +4,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 import { nameOf } from '../../wire/member-id.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 
-/** More than the entries that are normally in transit in a busy cluster. */
+/** A follower that lags by more log entries than this prevents a drill. Even a busy cluster has fewer in transit. */
 const ENTRIES_BEHIND_MAX = 1_000;
 const SURVIVES_ONE = 3;
 

@@ -28,7 +28,8 @@ export class PeerGate {
   }
 
   /**
-   * Closes the connection only after it was opened. Closing it earlier would be reported as an error of the other node.
+   * Registers an outgoing peer connection. During a drill it is closed only after it has opened, because closing it
+   * earlier would be reported as an error of the peer.
    */
   watched(socket: DialledSocket): DialledSocket {
     socket.on('open', () => void this.letsIn(socket));

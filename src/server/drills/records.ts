@@ -12,12 +12,12 @@ import { DRILLS_PREFIX } from '../../wire/node-records.ts';
 import { allDated } from '../contract/dated-records.ts';
 import type { FaultName } from '../contract/faults.ts';
 
-/** Older records are deleted. */
+/** The number of drill records that are kept in the store. Older records are deleted. */
 export const DRILLS_KEPT = 100;
 
 export const ALL_DRILLS = allDated(DRILLS_PREFIX);
 
-/** The facts that the node knows. */
+/** The part of a drill's record that the node writes. The client adds its measurements later. */
 export interface DrillFacts {
   readonly fault: FaultName;
   /** The node that fails. */
@@ -27,8 +27,8 @@ export interface DrillFacts {
 }
 
 /**
- * Returns a transaction that takes effect only if no drill was recorded since `revision`. `kept` are the records at
- * that revision.
+ * Returns a transaction that stores the record of a drill and deletes the oldest records. It takes effect only if no
+ * drill was recorded after `revision`. `kept` lists the drill records at that revision.
  */
 export function recordDrill(
   key: string,
