@@ -4,12 +4,12 @@ import { nameOf } from '../../wire/member-id.ts';
 import type { LeaderLoss, LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../contract/logger.ts';
 
-/** A starting cluster should have a leader after this time. */
+/** A node that knows no leader this long after its start logs a warning. */
 const FIRST_LEADER_MS = 10_000;
 const NONE_YET =
   'no leader yet: check that a majority of the nodes runs, and that they can connect to each other at their peer addresses';
 
-/** The number of changes that are kept. */
+/** The number of leader changes that are kept for the node's status. */
 const CHANGES_MAX = 5;
 
 export interface LeaderChange {
@@ -23,21 +23,23 @@ export interface LeaderChange {
 export class LeaderReports {
   #beganAt: Millis | null = null;
   #hasWarned = false;
-  /** The last leader that was logged; null before the first. */
+  /** The last leader that this node knew, and its term; null before the first leader. */
   #told: { readonly leader: string; readonly term: Term } | null = null;
   #lostAt: Millis | null = null;
-  /** True during a transfer. If it takes more than one term, it has failed and the leader is lost. */
+  /**
+   * True during a leadership transfer. A transfer that takes more than one term has failed and counts as a lost leader.
+   */
   #isHandover = false;
   #changes: readonly { readonly change: Omit<LeaderChange, 'msAgo'>; readonly at: Millis }[] = [];
 
-  /** Returns the newest first, including the first leader that this node knew. */
+  /** Returns the recent leader changes, the newest first. The first leader that this node knew counts as a change. */
   changes(now: Millis): readonly LeaderChange[] {
     return this.#changes.map(({ change, at }) => ({ ...change, msAgo: now - at }));
   }
 
   /**
-   * Called after every turn. The first leader is not logged, because the node reports that it is ready. Returns the loss
-   * that ended in this turn, if any.
+   * Logs changes of leadership; called after every turn. The first leader is not logged here, because the `ready` line
+   * names it. Returns the failover that was completed in this turn, if any.
    */
   turn({ leader: id, term, isHandover }: LeaderView, log: Logger, now: Millis): LeaderLoss | null {
     const leader = id === null ? null : nameOf(id);

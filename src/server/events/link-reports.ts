@@ -2,7 +2,10 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { LinkWarning } from '../../transport/index.ts';
 import type { Logger } from '../contract/logger.ts';
 
-/** A warning that is still true is repeated every 30 s, so it expires after twice that. */
+/**
+ * How long a warning about two processes with the same id stays in the status. The transport repeats the warning every
+ * 30 s while it is true.
+ */
 const HOLDS_MS = 60_000;
 
 /** Collects warnings about connections for the node's status. */
@@ -16,12 +19,12 @@ export class LinkReports {
     if (kind === 'contested' && peer !== null) this.#contestedAt.set(peer, now);
   }
 
-  /** Sentences about settings that differ between this node and a peer. */
+  /** The warning messages about settings that differ between this node and a peer. */
   get settingsDiffer(): readonly string[] {
     return [...this.#settings];
   }
 
-  /** Returns the ids that two processes use at the same time. */
+  /** Returns the node ids that are each in use by two processes at the same time. */
   contested(now: Millis): readonly string[] {
     return [...this.#contestedAt].flatMap(([peer, at]) => (now - at < HOLDS_MS ? [peer] : []));
   }

@@ -1,7 +1,7 @@
 /**
- * Decides which web pages may read from this node, in addition to its own: the dashboards of other members. So a
- * dashboard continues when its node is gone. Only a member can have a member's client address, and the header `Origin`
- * names the address of a page.
+ * Decides which web pages of other origins may read from this node: the dashboards that other members serve. So an open
+ * dashboard keeps working when its own node fails. A page is recognized by its `Origin` header, which must be the
+ * client address of a member.
  */
 const LOOPBACK = /^(?:127\.\d+\.\d+\.\d+|\[::1\]|localhost)$/u;
 
@@ -10,12 +10,12 @@ export class MemberPages {
   /** The origins of each member, in the form that browsers send. They remain after a member was removed. */
   readonly #origins = new Map<string, readonly string[]>();
 
-  /** `isSecure` says whether the cluster uses TLS. Then pages that were loaded without it are refused. */
+  /** `isSecure` is true if the cluster uses TLS. Pages that were loaded over plain HTTP are then refused. */
   constructor(isSecure: boolean) {
     this.#scheme = isSecure ? 'https' : 'http';
   }
 
-  /** `client` is the client address that the member reports. */
+  /** Allows the dashboard of a member. `client` is the client address that the member reports, as `host:port`. */
   learn(member: string, client: string): void {
     this.#origins.set(member, originsOf(`${this.#scheme}://${client}`));
   }
@@ -29,7 +29,7 @@ function originsOf(address: string): readonly string[] {
   if (!URL.canParse(address)) return [];
   const url = new URL(address);
   const { origin } = url;
-  // A user may open a page on the same machine under any of its names.
+  // For a loopback address, also allow `localhost`, because a user may open the dashboard under that name.
   if (!LOOPBACK.test(url.hostname)) return [origin];
   url.hostname = 'localhost';
   return [origin, url.origin];

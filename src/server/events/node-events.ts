@@ -1,18 +1,18 @@
-/** The recent events of a node, for dashboards that are opened later. These are the lines of its log. */
+/** Keeps the recent lines of the node's logger, so that a dashboard that is opened later can show them. */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Logger } from '../contract/logger.ts';
 
 /**
- * A failover has about ten lines, and a lasting warning two a minute. So this covers the last hour or more, with at
- * most 50 KB.
+ * The number of events that are kept, which needs at most 50 KB. A failover logs about ten lines, and a lasting warning
+ * two a minute, so this covers an hour or more.
  */
 const EVENTS_MAX = 256;
 
 export interface NodeEvent {
-  /** Since the node was started. */
+  /** The time of the event, in milliseconds since the node was started. */
   readonly atMs: Millis;
   readonly level: 'error' | 'warn' | 'info';
-  /** The same as in the log. */
+  /** The message of the log line. */
   readonly message: string;
   /** The other fields of the line, such as `event`, `leader`, `term` and `peer`. */
   readonly about: Readonly<Record<string, string | number>>;
@@ -58,7 +58,9 @@ export class NodeEvents {
   }
 }
 
-/** Errors are only logged, because they may contain anything. */
+/**
+ * Returns the string and number fields of a log line. Error objects are left out, because they may contain anything.
+ */
 function plain(data: object): NodeEvent['about'] {
   const about: Record<string, string | number> = {};
   for (const [name, value] of Object.entries(data)) if (isPlain(value)) about[name] = value;

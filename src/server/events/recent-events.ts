@@ -16,11 +16,13 @@ import { RequestLoad, type LoadSample } from './request-load.ts';
 
 /** The answer of `/v1/events`. Times count from the start of the node, because the time of day may be wrong. */
 export interface RecentPast {
-  /** The current time. A client that uses it as the next `sinceMs` gets every event exactly once. */
+  /**
+   * The milliseconds since the node was started. A client that passes this as the next `sinceMs` gets every event once.
+   */
   readonly uptimeMs: Millis;
   readonly events: readonly NodeEvent[];
   readonly load: readonly LoadSample[];
-  /** The limits of the buckets in `load`. */
+  /** The upper bounds of the latency buckets in `load`, in milliseconds. */
   readonly bucketsMs: readonly Millis[];
 }
 
@@ -65,7 +67,7 @@ export class RecentEvents {
     this.links.take(warning, this.log, this.#clock.now());
   }
 
-  /** Called after every turn of the loop. Returns the loss of a leader that ended in this turn, if any. */
+  /** Called after every turn of the loop. Returns the failover that was completed in this turn, if any. */
   turn({ loop, meters }: Pick<RunningCore, 'loop' | 'meters'>): LeaderLoss | null {
     const now = this.#clock.now();
     this.#load.turn(meters, now - this.#startedAt);

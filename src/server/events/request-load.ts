@@ -3,18 +3,21 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { Meters } from '../metrics/meters.ts';
 
-/** Needs no timer, because a node has a turn with every heartbeat. */
+/** The sampling interval. Sampling needs no timer, because the loop runs a turn with every heartbeat. */
 const SAMPLE_MS = 1_000;
-/** The five minutes that the dashboard shows, and a margin for its request. Seconds without requests are not stored. */
+/**
+ * The number of samples that are kept: the five minutes that the dashboard shows, plus a margin. Seconds without
+ * requests are not stored.
+ */
 const SAMPLES_MAX = 310;
 
 export interface LoadSample {
-  /** The end of the second, since the node was started. */
+  /** The end of the sampled interval, in milliseconds since the node was started. */
   readonly atMs: Millis;
   readonly forMs: Millis;
   /**
-   * The number of requests in each bucket of `BUCKETS_MS`. The last number counts those that took longer than all
-   * limits.
+   * The number of reads in each latency bucket of `BUCKETS_MS`, followed by one bucket for slower reads. Empty buckets
+   * at the end are omitted.
    */
   readonly reads: readonly number[];
   readonly writes: readonly number[];
@@ -27,11 +30,11 @@ export class RequestLoad {
   #reads: readonly number[] = [];
   #writes: readonly number[] = [];
 
-  /** Called after every turn. Nearly always this is a single comparison. */
+  /** Takes a sample if a second has passed since the last one. Called after every turn, so the usual path is cheap. */
   turn(meters: Meters, uptimeMs: Millis): void {
     const forMs = uptimeMs - this.#sampledAt;
     if (forMs < SAMPLE_MS) return;
-    // A new core counts from 0.
+    // A new core has new meters that count from 0, so reset the previous totals.
     if (this.#meters !== meters) this.#reads = this.#writes = [];
     const reads = totals(meters.reads);
     const writes = totals(meters.writes);
