@@ -1,7 +1,7 @@
 import { QuorateError } from '../../wire/errors.ts';
 import type { HttpNode } from './http-node.ts';
 
-/** A client may name anything as the target. */
+/** Targets in audit records are truncated to this many characters, because the client chooses the text. */
 const TARGET_LENGTH_MAX = 100;
 
 /** Performs an administrative action, and adds it to the audit trail with its outcome. */
@@ -16,7 +16,8 @@ export async function audited(
     await act();
     node.audit({ operation, target, outcome: 'applied' });
   } catch (error) {
-    // Any other error is that of the connection. The client may have received a part.
+    // An error that is no QuorateError comes from the connection. The outcome is then unknown, because the client may
+    // have received part of the response.
     const { code, outcome } = QuorateError.is(error)
       ? error
       : ({ code: 'ABORTED', outcome: 'unknown' } as const);

@@ -1,8 +1,8 @@
 /**
- * Sends large bodies of HTTP responses. A page of values can be six times as large in JSON as in memory, and thousands
- * of pages may be requested at once. So a body is created in pieces, each after the client has taken the one before.
- * Each turn of the event loop creates one piece, for one caller after another. Other requests and heartbeats are
- * handled in between.
+ * Sends large bodies of HTTP responses with backpressure. A page of values can be six times as large in JSON as in
+ * memory, and thousands of pages may be requested at once. So a body is encoded in pieces, each after the previous
+ * piece was flushed. Each turn of the event loop encodes one piece, round-robin among the callers. Other requests and
+ * heartbeats are handled in between.
  */
 import type { ServerResponse } from 'node:http';
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
@@ -11,9 +11,9 @@ import { CallerTurns } from '../contract/caller-turns.ts';
 import type { HostClock } from '../contract/host.ts';
 
 export interface Body {
-  /** The memory that the body uses until all of it is created. */
+  /** The bytes of memory that the body holds until its last piece is created. */
   readonly bytes: number;
-  /** Each takes less than a millisecond to create. */
+  /** The body in pieces, which are created lazily. Each piece takes less than a millisecond to create. */
   readonly pieces: Iterable<Uint8Array>;
 }
 
@@ -27,7 +27,7 @@ interface Sending {
 export class HttpBodies {
   readonly memory: ClientMemory;
   readonly #endOfTurn: HostClock['endOfTurn'];
-  /** Responses whose clients have taken everything so far. */
+  /** The responses that are ready for their next piece, because all earlier pieces were flushed. */
   readonly #ready: CallerTurns<ServerResponse, Sending>;
   #isScheduled = false;
 
@@ -37,7 +37,7 @@ export class HttpBodies {
     this.#endOfTurn = endOfTurn;
   }
 
-  /** The head of the response was already written. */
+  /** Sends a body in pieces. The status line and the headers must have been written already. */
   send(response: ServerResponse, body: Body, caller: Caller): void {
     const untaken = this.#follow(response, caller);
     if (untaken === null) return;
@@ -48,7 +48,9 @@ export class HttpBodies {
     this.#continue(sending);
   }
 
-  /** A response that was sent as a whole. Its size counts until the system has taken it. */
+  /**
+   * Counts a finished response against the client memory limit while its bytes are still in the socket's send buffer.
+   */
   sent(response: ServerResponse, caller: Caller): void {
     const bytes = response.socket?.writableLength ?? 0;
     if (bytes === 0 || !response.writableEnded) return;
@@ -58,7 +60,7 @@ export class HttpBodies {
     this.memory.makeRoom();
   }
 
-  /** Returns null if the client has disconnected. */
+  /** Tracks the memory of a response until it closes. Returns null if the client has already disconnected. */
   #follow(response: ServerResponse, caller: Caller): Held | null {
     if (response.destroyed) return null;
     const untaken = this.memory.opened(caller, () => response.destroy());

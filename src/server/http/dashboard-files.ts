@@ -17,8 +17,8 @@ const FILES: Readonly<Record<string, { readonly name: string; readonly type: str
 export const DASHBOARD_PATHS = Object.keys(FILES);
 
 /**
- * All code and styles come from this node, and text never becomes code. The page may connect to any address, because
- * members can be anywhere and change. Their answers are shown as text.
+ * The Content-Security-Policy of the dashboard. Scripts and styles must come from this node, and strings cannot be
+ * injected as code. The page may connect to any address, because members can be anywhere and can change.
  */
 const POLICY = [
   "default-src 'none'",
@@ -32,7 +32,10 @@ const POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** Browsers ask for HTML when a user opens an address. curl does not, and gets the list of paths. */
+/**
+ * Returns true if the request is for a file of the dashboard. For `/` this requires `Accept: text/html`, which browsers
+ * send; curl gets the list of paths instead.
+ */
 export function asksForDashboard({ headers }: IncomingMessage, path: string): boolean {
   return path === '/' ? headers.accept?.includes('text/html') === true : FILES[path] !== undefined;
 }

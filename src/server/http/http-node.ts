@@ -20,8 +20,8 @@ export interface HttpNode {
   readonly drills: Drills;
   readonly bodies: HttpBodies;
   /**
-   * Throws PERMISSION_DENIED. Requests for keys are checked by the loop, as those over WebSocket. `operation` is for the
-   * audit trail.
+   * Throws PERMISSION_DENIED if the caller lacks the right `need`. `operation` names the request in the audit trail.
+   * Requests for keys need no such call: the loop checks them like WebSocket requests.
    */
   require(need: Need, operation: string): void;
   /** Adds an administrative action of the caller to the audit trail. */
@@ -29,11 +29,11 @@ export interface HttpNode {
   status(): NodeStatus;
   /** Returns the events since this time, in milliseconds since the node was started. */
   recentPast(sinceMs: number): RecentPast;
-  /** In the format of Prometheus. */
+  /** Returns the node's metrics in the Prometheus text format. */
   metrics(): string;
   /**
-   * Sends a request through the node's loop like one of a client. It is answered by its deadline. It is abandoned when
-   * `response` is closed.
+   * Sends a request through the node's loop, like a request of a WebSocket client. The loop answers by the request's
+   * deadline. The request is abandoned if `response` closes first.
    */
   submit(
     message: Extract<ClientMessage, { type: 'read' | 'write' }>,
@@ -41,11 +41,11 @@ export interface HttpNode {
   ): Promise<ServerMessage>;
   /** Transfers leadership. null selects the follower with the longest log. */
   transfer(to: string | null): Promise<TransferOutcome>;
-  /** Returns false if nothing has to change. Throws the errors of `membershipFor`. */
+  /** Begins to add or remove a member. Returns false if nothing has to change. Throws the errors of `membershipFor`. */
   changeMembers(wish: MemberWish): boolean;
   /**
-   * Takes a snapshot of a moment after the call. `timeoutMs` limits the time until a majority has confirmed that
-   * moment. The caller must release the snapshot.
+   * Takes a snapshot that contains every write that was acknowledged before the call. `timeoutMs` limits only the
+   * linearizable read that ensures this. The caller must release the snapshot.
    */
   takeSnapshot(timeoutMs: number): Promise<HeldSnapshot>;
   /** Records that a client has received a complete snapshot. */

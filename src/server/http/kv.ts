@@ -126,8 +126,8 @@ async function serveScan(response: ServerResponse, url: HttpTarget, node: HttpNo
 }
 
 /**
- * `after` is the `resume` of the page before. The range contains what follows it, or in reverse order what comes before
- * it.
+ * Returns the key range of a scan: the keys with `prefix` that follow the key `after`, or precede it in a reverse scan.
+ * A client passes the `resume` key of the previous page as `after`.
  */
 function rangeOf(url: HttpTarget, reverse: boolean): KeyRange {
   const range = prefixRange(url.bytesOf('prefix') ?? new Uint8Array(0));
@@ -140,7 +140,9 @@ function rangeOf(url: HttpTarget, reverse: boolean): KeyRange {
   return Buffer.compare(next, start) > 0 ? { start: next, end } : range;
 }
 
-/** An empty end comes after every key. */
+/**
+ * Returns true if the key sorts before the end of a range. An empty or null `end` means that there is no upper bound.
+ */
 function isBefore(key: Bytes, end: Bytes | null): boolean {
   return end === null || end.length === 0 || Buffer.compare(key, end) < 0;
 }
@@ -154,10 +156,10 @@ function describeRead(response: ServerResponse, answer: Extract<ServerMessage, {
 
 interface ReadOutcome {
   readonly answer: Extract<ServerMessage, { type: 'answer' }>;
-  /** The revision of the state that was read, which may be an earlier one. */
+  /** The revision that was read: `atRevision` if the request has that parameter, otherwise the current revision. */
   readonly revision: number;
   readonly result: GetResult | ScanResult;
-  /** Where a scan of an earlier revision continues. */
+  /** The key after which the next page begins, for a scan with `atRevision` or a revision filter; otherwise null. */
   readonly resume: Bytes | null;
 }
 
@@ -218,7 +220,7 @@ async function serveWrite(
   return sendJson(response, 200, replyJson(answer.reply));
 }
 
-/** `/v1/compact`: applies to the history of the whole store, so it is not under `/v1/kv`. */
+/** Serves `/v1/compact`. The path is not under `/v1/kv`, because compaction applies to the whole store. */
 export async function serveCompact(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkNames('compact', url);
   const revision = whole(url, 'revision', 1);
@@ -229,7 +231,7 @@ export async function serveCompact(response: ServerResponse, url: HttpTarget, no
 function replyJson(reply: Exclude<Reply, { type: 'failure' }>): Record<string, unknown> {
   if (reply.type === 'put') return { revision: reply.revision };
   if (reply.type === 'delete') return { deleted: reply.deleted, revision: reply.revision };
-  // A 64-bit value does not fit into a JSON number everywhere.
+  // The counter is sent as a string, because many JSON parsers lose precision with 64-bit numbers.
   if (reply.type === 'increment') return { value: reply.value.toString(), revision: reply.revision };
   if (reply.type === 'compact') return { floor: reply.floor, revision: reply.revision };
   throw new QuorateError('INTERNAL', `no path asks for ${reply.type}`);

@@ -44,7 +44,7 @@ export function integer({ searchParams }: HttpTarget, name: string): bigint | nu
   throw invalid(`${name}=${text} is not an integer`);
 }
 
-/** Returns null if the parameter is missing. */
+/** Parses a query parameter as an integer of at least `min`. Returns null if the parameter is missing. */
 export function whole(url: HttpTarget, name: string, min: number): number | null {
   const number = integer(url, name);
   if (number === null) return null;
@@ -93,7 +93,7 @@ export function leaseOf(url: HttpTarget): { readonly lease?: bigint | 'keep' } {
   return { lease };
 }
 
-/** Returns undefined if there is no bound. */
+/** Returns the revision filter of a scan (`minModRevision` and so on), or undefined if no such parameter is given. */
 export function filterOf(url: HttpTarget): RevisionFilter | undefined {
   if (!REVISION_BOUNDS.some((name) => url.searchParams.has(name))) return undefined;
   const bound = (name: RevisionBound): number => whole(url, name, 1) ?? 0;

@@ -1,18 +1,19 @@
-/** Converts records to JSON in pieces, because one value can become 6 MiB. */
+/** Converts records to JSON in pieces, because escaping can turn a value of 1 MiB into 6 MiB of JSON. */
 import { isUtf8 } from 'node:buffer';
 import type { Bytes, KvRecord } from '../../kv/contract/operation.ts';
 import type { Body } from './bodies.ts';
 
 /**
- * The part of a key or value for one piece. A control character becomes six bytes of JSON. A multiple of 3, for base64.
+ * How many bytes of a value are encoded as JSON at a time. The number is small because a control character becomes six
+ * bytes, and a multiple of 3 so that base64 parts can be concatenated.
  */
 const PART_BYTES = 12 * 1024;
-/** The part of a value that is sent unchanged. */
+/** The size of each piece when a value is sent as raw bytes. */
 const VALUE_PART_BYTES = 256 * 1024;
-/** The size of a record's other fields. */
+/** The estimated size of a record without its key and value. */
 const RECORD_BYTES = 128;
 
-/** Returns an object with the entries of `head`, followed by the records. */
+/** Returns the body of a JSON object with the fields of `head` and an array `records`. */
 export function recordsBody(head: Readonly<Record<string, unknown>>, records: readonly KvRecord[]): Body {
   const bytes = records.reduce((sum, { key, value }) => sum + RECORD_BYTES + key.length + value.length, 0);
   return { bytes, pieces: inPieces(textOf(head, records)) };
@@ -32,7 +33,7 @@ export function bytesJson(bytes: Bytes): string | { readonly b64: string } {
   return isUtf8(buffer) ? buffer.toString('utf8') : { b64: buffer.toString('base64') };
 }
 
-/** Joins or splits the parts into pieces of about `PART_BYTES`. */
+/** Joins strings into buffers of at least `PART_BYTES`; only the last buffer may be shorter. */
 function* inPieces(parts: Iterable<string>): Generator<Uint8Array> {
   let text = '';
   for (const part of parts) {

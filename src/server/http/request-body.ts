@@ -6,14 +6,17 @@ import type { HttpBodies } from './bodies.ts';
 
 const FIRST_BYTES = 4 * 1024;
 
-/** Rejects with REQUEST_TOO_LARGE. The received part counts in `bodies.memory` until the body is complete. */
+/**
+ * Reads the body of a request. Rejects with REQUEST_TOO_LARGE if it exceeds `bytesMax`. Until the body is complete, its
+ * buffer counts against the client memory limit.
+ */
 export async function readBody(
   request: IncomingMessage,
   { caller, bodies: { memory } }: { readonly caller: Caller; readonly bodies: HttpBodies },
   bytesMax: number,
 ): Promise<Buffer> {
   const held = memory.opened(caller, () => request.destroy(), 'requests');
-  // A single buffer, because a client may send a body in millions of chunks of one byte.
+  // Copy into one growing buffer instead of keeping a list of chunks: a client may send millions of one-byte chunks.
   let body: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
   let bytes = 0;
   try {
@@ -29,7 +32,7 @@ export async function readBody(
     memory.closed(held);
   }
   if (bytes <= bytesMax) return body.subarray(0, bytes);
-  // The rest must be read and dropped, because the next request follows it on this connection.
+  // Read and discard the rest of the body, because the next request follows it on this connection.
   request.resume();
   const details = { limit: bytesMax };
   throw new QuorateError('REQUEST_TOO_LARGE', `the body is larger than ${bytesMax} bytes`, { details });

@@ -33,16 +33,16 @@ interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
 
 /** What HTTP needs from the node. */
 export interface HttpOwner extends Pick<DrilledNode, 'faults'> {
-  /** null until the node has joined its cluster, and while a snapshot is installed. */
+  /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
   core(): (HttpCore & ReturnType<DrilledNode['core']>) | null;
-  /** The same as in `HttpNode`. Called only while there is a core. */
+  /** Begins to add or remove a member. Returns false if nothing has to change. Called only while there is a core. */
   changeMembers(wish: MemberWish): boolean;
   nextId(): ConnectionId;
   status(): NodeStatus;
-  /** A part of the status that costs nothing. */
+  /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
   condition(): NodeCondition;
   readonly past: Pick<RecentEvents, 'since' | 'log' | 'problems'>;
-  /** Missing if there are no access rules. */
+  /** The source of the access rules. If it is missing, every caller may do everything. */
   readonly rules?: Pick<RulesSource, 'rules'> | undefined;
   readonly audit?: Audit | undefined;
 }
@@ -53,8 +53,8 @@ interface OpenRequest {
 }
 
 /**
- * Why open requests are not answered. `behind` means that the node is about to continue from a snapshot that it
- * received.
+ * The errors with which open requests fail when the core stops. `behind` means that the node is about to restart its
+ * core from a snapshot that it has received.
  */
 const INTERRUPTIONS = {
   stopping: { code: 'SHUTTING_DOWN', message: 'the node is stopping' },
@@ -72,7 +72,7 @@ export class HttpRequests
   readonly #open = new Map<ConnectionId, OpenRequest>();
   readonly #backups: NewestDate;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
-  /** The listener may accept requests for a moment after the node has stopped. */
+  /** True once the node is stopping. New requests are then refused, because the listener stays open a moment longer. */
   #isStopped = false;
 
   constructor(owner: HttpOwner, limits: NodeLimits, bodies: HttpBodies) {
@@ -139,7 +139,10 @@ export class HttpRequests
     );
   }
 
-  /** The loop answers by the request's deadline. If the client disconnects before, the request is abandoned. */
+  /**
+   * Sends a request to the loop, which answers by the request's deadline. If the client disconnects first, the request
+   * is abandoned.
+   */
   async submit(
     message: Extract<ClientMessage, { type: 'read' | 'write' }>,
     caller: Caller,
@@ -156,7 +159,9 @@ export class HttpRequests
     return await answer.promise;
   }
 
-  /** Takes at most an election timeout. */
+  /**
+   * Transfers leadership to node `to`, or to any suitable follower if `to` is null. Takes at most an election timeout.
+   */
   async transfer(to: string | null): Promise<TransferOutcome> {
     const core = this.#servingCore();
     const outcome = new Deferred<TransferOutcome>();
@@ -181,7 +186,7 @@ export class HttpRequests
     return this.#core();
   }
 
-  /** Also called after every answer. */
+  /** Abandons the request of a response that has closed. Does nothing if the request was already answered. */
   #hungUp(connection: ConnectionId): void {
     const open = this.#open.get(connection);
     if (open === undefined) return;
@@ -236,8 +241,8 @@ export class HttpRequests
   }
 
   /**
-   * Returns false if the connection is not an HTTP request. Messages that are no answer (welcome, topology) are
-   * ignored.
+   * Delivers a message of the loop to an open HTTP request. Returns false if the connection is not such a request.
+   * Messages other than answers (welcome, topology) are ignored.
    */
   answered(connection: ConnectionId, message: ServerMessage): boolean {
     const open = this.#open.get(connection);
@@ -245,13 +250,13 @@ export class HttpRequests
     if (message.type === 'written' || message.type === 'answer' || message.type === 'failed') {
       this.#open.delete(connection);
       open.answer.resolve(message);
-      // This runs within a turn, so the loop gets the event in the next one.
+      // This method runs within a turn of the loop, so the event is deferred until that turn is over.
       queueMicrotask(() => this.#owner.core()?.post({ type: 'clientClosed', connection }));
     }
     return true;
   }
 
-  /** The outcome of open writes is unknown here. */
+  /** Rejects all open requests and leadership transfers. Writes get the outcome `unknown`: they may still commit. */
   closeAll(why: keyof typeof INTERRUPTIONS): void {
     const { code, message } = INTERRUPTIONS[why];
     this.#isStopped ||= why === 'stopping';

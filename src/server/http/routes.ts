@@ -81,7 +81,7 @@ async function answer(request: IncomingMessage, response: ServerResponse, node: 
 }
 
 interface Order {
-  /** The name in the audit trail. */
+  /** The name of the operation in the audit trail. */
   readonly operation: string;
   readonly method: 'GET' | 'POST';
   readonly need: Need;
@@ -95,7 +95,7 @@ const OBSERVING: ReadonlySet<string> = new Set(['/metrics', '/v1/status', '/v1/e
 
 const ALL: Need = { right: 'all' };
 
-/** Requests that affect the whole node or cluster, or cause much work. They need `ORDER_HEADER`. */
+/** The administrative routes, which affect the whole cluster or cause much work. They require `ORDER_HEADER`. */
 const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
   [
     '/v1/compact',
@@ -131,7 +131,7 @@ const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
       serve: serveMembers,
     },
   ],
-  // There is no HEAD, because the length is known only after the snapshot was made.
+  // This route does not support HEAD, because the length is known only after the snapshot was made.
   [
     '/v1/snapshot',
     {
@@ -156,10 +156,10 @@ async function serveOrder(
 }
 
 /**
- * Protects against requests from other web pages. A page can make a browser send GET requests (image, link, script) and
- * POST requests (form) to any address. It cannot add a header to them without a CORS preflight, which the node refuses.
- * The header `Sec-Fetch-Site` is not enough: browsers do not send it to a plain HTTP address other than localhost, and
- * a GET has no `Origin`.
+ * Refuses an administrative request with the wrong method or without `ORDER_HEADER`, and then returns true. The header
+ * prevents cross-site request forgery: a web page can make a browser send GET and POST requests to any address, but
+ * adding a header needs a CORS preflight, which the node refuses. Checking `Sec-Fetch-Site` or `Origin` is not enough:
+ * browsers omit the former for plain HTTP addresses other than localhost, and the latter for a GET.
  */
 function refuseOrder(
   { method, headers }: IncomingMessage,
@@ -188,7 +188,7 @@ async function serveTransfer(response: ServerResponse, url: HttpTarget, node: Ht
   return sendJson(response, 200, { leader, term, leaderlessMs });
 }
 
-/** The change has begun or is not needed. /v1/status shows when it is complete. */
+/** Adds or removes a member. Responds as soon as the change has begun; /v1/status shows when it is complete. */
 function serveMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): void {
   checkNames('members', url);
   const [add, remove] = [url.searchParams.get('add'), url.searchParams.get('remove')];
@@ -261,8 +261,8 @@ export function notReady(status: Readiness, maxLagMs: number | null): string | n
     return `the leader was last heard ${status.leaderHeardMsAgo} ms ago`;
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
-  // During a long operation the state has no digest. This ends by itself, and all nodes are in the same situation
-  // unless this one catches up.
+  // An empty digest means that the state machine is in the middle of an operation on many keys. This lag has its own
+  // message, because it ends by itself and normally affects all nodes at once.
   return status.digest === ''
     ? `${lag} entries wait until an operation on many keys is done`
     : `${lag} entries behind`;

@@ -19,9 +19,9 @@ import type { HttpNode } from './http-node.ts';
 const SIGN_OF_LIFE_MS = 1_000;
 
 /**
- * The number of snapshots that are read at once is limited, so a client must read at this speed: 34 KiB a second on
- * average. The interval is long because the system's buffers take several megabytes at once, and then nothing until
- * most of that was read.
+ * The minimum download rate of a backup, 34 KiB a second on average. Slower clients are disconnected, because only a
+ * few snapshots can be open at once. The interval is long because the kernel's socket buffers accept several megabytes
+ * at once, and then nothing until the client has read most of them.
  */
 const MINIMUM_PACE: MinimumPace = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 
@@ -45,7 +45,7 @@ export async function serveBackup(response: ServerResponse, url: HttpTarget, nod
 
 export interface Backup {
   readonly id: string;
-  /** The size of the file. */
+  /** The size of the backup file in bytes. */
   readonly bytes: number;
   readonly pieces: AsyncIterable<Uint8Array>;
 }

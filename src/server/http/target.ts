@@ -1,17 +1,17 @@
 /**
- * Parses the path and parameters of a request without changing them. `URL` would treat `%2e%2e` and `\` in a key as
- * steps between folders, and a request for `a/../b` would write `b`.
+ * Parses the path and parameters of a request without normalizing them. `URL` would treat `..`, `%2e%2e` and `\` in a
+ * key as path navigation, so a request for the key `a/../b` would write `b`.
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import { QuorateError } from '../../wire/errors.ts';
 
 const ESCAPE = /%([0-9a-f]{2})/giu;
 const BROKEN_ESCAPE = /%(?![0-9a-f]{2})/iu;
-/** The absolute form that proxies use (RFC 9112, section 3.2.2). */
+/** Matches the scheme and host of a request target in absolute form, which proxies use (RFC 9112, section 3.2.2). */
 const ORIGIN = /^https?:\/\/[^/?]*/iu;
 
 export class HttpTarget {
-  /** Still escaped. */
+  /** The path of the request, still percent-encoded. */
   readonly path: string;
   readonly searchParams: URLSearchParams;
   readonly #query: string;
@@ -37,12 +37,12 @@ function nameIn(pair: string): string | undefined {
   return name;
 }
 
-/** Replaces escapes: `%ff` is one byte. */
+/** Decodes percent-encoded text into bytes. The result need not be UTF-8: `%ff` is one byte. */
 export function unescaped(text: string): Bytes {
   if (BROKEN_ESCAPE.test(text)) {
     throw new QuorateError('INVALID_ARGUMENT', 'the URL has a % without two hexadecimal digits after it');
   }
-  // The unescaped part of a URL is ASCII; Node.js refuses anything else.
+  // latin1 maps each character to one byte. That is safe, because Node.js refuses URLs with non-ASCII characters.
   return Buffer.from(text.replaceAll(ESCAPE, byteOf), 'latin1');
 }
 
