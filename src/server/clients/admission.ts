@@ -2,10 +2,11 @@
  * Decides which requests a node accepts. If a node accepted more than it can answer in time, callers would give up
  * while it still works for them. So it refuses the excess at once, and serves the others at full speed.
  *
- * The limit follows from how long answers take compared with their timeouts. If most requests of the last 100 ms took
- * too long, fewer may be open at once. If requests were refused although the others were fast, more may be open. A
- * connection that has less than its fair share open is accepted even above the limit. All callers have equal shares,
- * or shares by their weights, and so do the connections of each caller. So a client that sends too much is refused, and others are not.
+ * The limit of open requests adapts to how long answers take compared with their timeouts. If most requests of the last
+ * 100 ms took too long, the limit is lowered. If requests were refused although the others were fast, the limit is
+ * raised. A connection with fewer open requests than its fair share is accepted even above the limit. The limit is
+ * divided among the callers by their weights, and a caller's share equally among its connections. So only a client that
+ * sends too much is refused.
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -15,39 +16,45 @@ import type { CoreTuning } from '../contract/core-tuning.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { ClientRequest, RequestTable, Sender } from '../contract/requests.ts';
 
-/** Small requests may use this share in addition to `heldBytesMax`, so that large values cannot keep them out. */
+/**
+ * Requests up to this size may use extra memory (`HELD_FOR_SMALL` times `heldBytesMax`), so that large values cannot
+ * crowd them out.
+ */
 const SMALL_BYTES = 4 * 1024;
 const HELD_FOR_SMALL = 1 / 4;
-/** Requests that keep a lease or session alive have another share of their own. */
+/** The further fraction of `heldBytesMax` that is reserved for requests that keep a lease or session alive. */
 const HELD_FOR_RENEWALS = 1 / 16;
 /**
- * A caller may hold this many times the space that is still free, and times its weight: three quarters of all if it is
- * alone, or three sevenths each if there are two.
+ * The open requests of a caller may use this many times the memory that is still free, multiplied by the caller's
+ * weight. So a single caller gets three quarters of the request memory, and two callers get three sevenths each.
  */
 const TIMES_FREE = 3;
 /**
- * Renewals have priority over everything else, and each may cover a thousand leases. This size is enough for more
- * leases than can exist. A connection that sends more only renews the same leases again and would delay all others.
+ * The size limit for the open lease and session renewals of one connection. It is enough to renew more leases than can
+ * exist, so a connection that sends more only repeats itself. Renewals have priority over all other requests, so
+ * without a limit that connection would delay all others.
  */
 const RENEWED_BYTES_MAX = 1024 * 1024;
-/** Renewals of at most this size are not counted, because the number of requests in flight already limits them. */
+/**
+ * Renewals up to this size are not checked against `RENEWED_BYTES_MAX`: the limit of requests in flight bounds them.
+ */
 const FEW_RENEWED_BYTES = 512;
 /**
- * The share of its timeout that a request may take. The rest is for the network, for a retry, and for requests that are
- * already open.
+ * A request counts as late if it takes more than this fraction of its timeout. The rest of the timeout is left for the
+ * network, for a retry, and for requests that are already open.
  */
 const PATIENCE_SHARE = 1 / 4;
 /**
- * About the time of a write without any load. A request with a shorter timeout fails whatever the load is, so it is not
- * counted.
+ * Requests with a shorter timeout do not affect the limit of open requests. A write takes about this long on an idle
+ * node, so such requests time out whatever the load is.
  */
 const PATIENCE_MS_MIN = 20;
 const WINDOW_MS = 100;
 const FEWER = 0.8;
 const MORE = 1.1;
 /**
- * Fair shares change with each new caller, and many callers in turn could exceed the limit by far. This factor bounds
- * it.
+ * Connections within their fair share may exceed the limit of open requests, but only up to this multiple of
+ * `openAtFirst` in total. Without this cap, many new callers that each get a share could exceed the limit by far.
  */
 const CROWD = 2;
 
@@ -61,7 +68,7 @@ export class Admission {
   readonly #crowdMax: number;
   readonly #limits: Readonly<Record<ClientRequest['kind'], OpenLimit>>;
 
-  /** `inFlightMax` is the limit for one connection. */
+  /** `inFlightMax` is the maximum number of open requests on one connection. */
   constructor(requests: RequestTable, inFlightMax: number, limits: AdmissionLimits) {
     this.#heldBytesMax = limits.heldBytesMax;
     this.#requests = requests;
@@ -133,23 +140,26 @@ export class Admission {
   }
 }
 
-/** Requests that have priority, or need no leader, say nothing about the time that others wait. */
+/**
+ * Returns true if the request's latency indicates the load. That is not so for writes that have priority, or for reads
+ * that need no leader.
+ */
 function waitsInLine(request: ClientRequest): boolean {
   return request.kind === 'write' ? isDeferrable(request.operation) : request.level === 'linearizable';
 }
 
-/** The limit for open requests of one kind. */
+/** An adaptive limit for the number of open reads, or of open writes. */
 class OpenLimit {
   readonly #least: number;
   #most: number;
   #windowEndsAt: Millis = 0;
   /**
-   * The timeouts of the requests that ended in this window, in all, and of those that took too long. A caller with short timeouts
-   * would otherwise lower the limit for all others.
+   * The sum of the timeouts, in milliseconds, of all requests that ended in this window (`#ended`) and of the late ones
+   * (`#late`). Requests are weighted by timeout, or a caller with short timeouts would lower the limit for all others.
    */
   #ended = 0;
   #late = 0;
-  /** The lowest number of open requests when one of them ended. */
+  /** The lowest number of open requests that was seen in this window when a request ended. */
   #open = Number.POSITIVE_INFINITY;
   #hasRefused = false;
 
@@ -175,7 +185,7 @@ class OpenLimit {
   turn(now: Millis): void {
     if (now < this.#windowEndsAt) return;
     this.#windowEndsAt = now + WINDOW_MS;
-    // No request has ended. Either there is no load, or there is no leader, which is handled elsewhere.
+    // Keep the limit if no request has ended: there is either no load or no leader (see leaderless.ts).
     if (this.#ended === 0) return;
     if (2 * this.#late > this.#ended) {
       this.#most = Math.max(this.#least, Math.min(this.#open, this.#most) * FEWER);

@@ -1,14 +1,15 @@
 /**
- * Limits the memory that clients use in the node, over WebSocket and HTTP: answers that they have not taken, messages
- * that wait for them, and requests that are not complete. A slow connection is normal, so each client may use some
- * mebibytes for minutes. Ten thousand that only do this would use up all memory, so there is a limit for all clients
- * together. Half of it is for answers to reads, half for the rest:
+ * Limits the memory that clients use in the node, over WebSocket and HTTP: answers that they have not read yet,
+ * messages that are queued for them, and requests that have arrived only in part. A slow connection is normal, so each
+ * client may hold some mebibytes for minutes. Ten thousand such clients would use up all memory, so there is also a
+ * total limit. Answers to reads may fill half of it (the read budget):
  *
- *   less than half of the half for reads is used   no read waits
- *   a caller uses more of it than is left,         its reads wait until its clients have taken some answers. Clients without any
- *   times its weight                               progress for STALLED_MS are disconnected
- *   incomplete requests use their half             clients are disconnected, beginning with the oldest incomplete request
- *   the whole limit is used                        clients are disconnected, beginning with those without progress for the longest
+ *   condition                                     effect
+ *   less than half of the read budget is used     no read waits
+ *   a caller holds more than its weight times     its reads wait until clients have read some answers. Clients that
+ *   the free part of the read budget              make no progress for STALLED_MS are disconnected
+ *   incomplete requests use half of the limit     clients are disconnected, the oldest incomplete request first
+ *   the whole limit is used                       clients are disconnected, the one that has stalled longest first
  */
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -17,14 +18,19 @@ import type { HostClock } from '../contract/host.ts';
 import type { AnswerMemory } from '../contract/loop-io.ts';
 
 /**
- * Clients are disconnected until this share of the limit is reached. To find the slowest means to examine all clients,
- * so this should not be needed again soon.
+ * When a memory limit is exceeded, clients are disconnected until usage has fallen to this fraction of the limit.
+ * Finding the slowest clients scans all clients, so the margin keeps that scan rare.
  */
 const SHARE_LEFT = 7 / 8;
-/** For answers to reads. The rest is for what cannot wait: answers to writes, and requests. */
+/**
+ * The fraction of the limit for answers to reads. The rest is for data that cannot wait: write results and requests.
+ */
 const SHARE_FOR_READS = 1 / 2;
 const SHARE_FOR_REQUESTS = 1 / 2;
-/** Progress shows only when a whole frame has left, which takes many seconds if hundreds of clients share a slow link. */
+/**
+ * While reads wait for memory, a client that makes no progress for this long is disconnected. The time is long because
+ * progress is visible only when a whole frame was sent, which takes many seconds on a slow, shared link.
+ */
 const STALLED_MS = 30_000;
 const LOOK_EVERY_MS = 1_000;
 
@@ -36,10 +42,10 @@ interface CallerShare {
   bytes: number;
 }
 
-/** What a client's memory is used for: answers that it has not taken, or requests that are not complete. */
+/** What a client's memory is used for: answers that it has not read yet, or requests that have arrived only in part. */
 type Use = 'answers' | 'requests';
 
-/** The memory that one client uses in one direction. */
+/** The memory that one client holds, either for its answers or for its incomplete requests. */
 export class Held {
   readonly share: CallerShare;
   readonly disconnect: () => void;
@@ -47,8 +53,8 @@ export class Held {
   sentBytes = 0;
   waitingBytes = 0;
   /**
-   * When data last moved in this direction, or there was none to move. For requests: when one was last complete. A client
-   * that sends a byte now and then makes no progress.
+   * When the client last made progress. For answers: when the socket's send buffer last shrank or was empty. For
+   * requests: when a request was last completed, so a client that sends a byte now and then makes no progress.
    */
   movedAt: Millis;
   isOpen = true;
@@ -83,11 +89,11 @@ export class ClientMemory implements AnswerMemory {
   #requestBytes = 0;
   /** The size of answers that were created in this turn and are not sent yet. */
   #comingBytes = 0;
-  /** A read waits for room. */
+  /** True while a read is waiting for memory for its answer. */
   #isWaitedFor = false;
   #cancelLook: Cancel | null = null;
 
-  /** `hasRoomAgain` is called when clients have taken answers after a read had to wait. */
+  /** `hasRoomAgain` is called when memory may have become free after a read had to wait for it. */
   constructor({ bytesMax, clock, hasRoomAgain, weights }: ClientMemoryParts) {
     this.#weights = weights;
     this.#bytesMax = bytesMax;
@@ -95,7 +101,9 @@ export class ClientMemory implements AnswerMemory {
     this.#hasRoomAgain = hasRoomAgain;
   }
 
-  /** `disconnect` is called if the client must be disconnected, but never after `closed`. */
+  /**
+   * Registers a client. `disconnect` is called if the client must be dropped to free memory, but never after `closed`.
+   */
   opened(caller: Caller, disconnect: () => void, use: Use = 'answers'): Held {
     let share = this.#shares.get(caller);
     if (share === undefined) {
@@ -120,7 +128,7 @@ export class ClientMemory implements AnswerMemory {
     this.#cancelLook = null;
   }
 
-  /** Sets the amount that the client uses now. `sentBytes` was written to its socket and not taken yet. */
+  /** Sets the memory that a client holds now: `sentBytes` in its socket's send buffer, and `waitingBytes` elsewhere. */
   holds(held: Held, sentBytes: number, waitingBytes = held.waitingBytes): void {
     if (!held.isOpen) return;
     const change = sentBytes + waitingBytes - held.bytes;
@@ -139,7 +147,7 @@ export class ClientMemory implements AnswerMemory {
     if (change < 0) this.#tellWaiting();
   }
 
-  /** Reports how much of an incomplete message has arrived; 0 when it is complete. */
+  /** Sets how many bytes of an incomplete request are buffered (0 when it is complete), and enforces the limits. */
   receives(held: Held, bytes: number): void {
     this.holds(held, 0, bytes);
     const bytesMax = this.#bytesMax * SHARE_FOR_REQUESTS;
@@ -158,7 +166,9 @@ export class ClientMemory implements AnswerMemory {
     return this.#answerBytes + this.#requestBytes;
   }
 
-  /** If this returns false, the caller's reads must wait until `hasRoomAgain`. */
+  /**
+   * Returns true if there is memory to answer a read of this caller. If not, its reads must wait for `hasRoomAgain`.
+   */
   hasRoomFor(caller: Caller): boolean {
     const left = this.#bytesMax * SHARE_FOR_READS - this.#answerBytes - this.#comingBytes;
     if (left > this.#answerBytes) return true;
@@ -173,7 +183,7 @@ export class ClientMemory implements AnswerMemory {
     this.#comingBytes += bytes;
   }
 
-  /** All answers of this turn were reported with `holds`. */
+  /** Resets the bytes announced by `willSend`. Call it once all answers of this turn are counted through `holds`. */
   flushed(): void {
     if (this.#comingBytes === 0) return;
     this.#comingBytes = 0;
@@ -196,7 +206,10 @@ export class ClientMemory implements AnswerMemory {
     });
   }
 
-  /** Begins with the client that has made no progress for the longest time. Without `use`, both count. */
+  /**
+   * Disconnects clients while `isNeeded` returns true, beginning with the client that has stalled longest. With `use`,
+   * only clients that hold memory for that purpose are considered.
+   */
   #disconnectWhile(isNeeded: (next: Held) => boolean, use: Use | null = null): void {
     const holding = [...this.#clients].filter((held) => held.bytes > 0 && (use ?? held.use) === held.use);
     for (const held of holding.toSorted((one, other) => one.movedAt - other.movedAt)) {

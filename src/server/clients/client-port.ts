@@ -1,7 +1,8 @@
 /**
- * The WebSocket connections of clients. All messages for a client in one turn are sent as one frame. While a client
- * does not take its answers, the node does not read from it, sends it no watch events, and does not answer its reads.
- * So only the results of writes in flight can accumulate. If these become too large, the client is disconnected.
+ * The WebSocket connections of clients. All messages for a client in one turn are sent as one frame. A client that does
+ * not read its answers gets backpressure: the node stops reading from it, sends it no watch events, and does not answer
+ * its reads. So only the results of writes in flight can accumulate. If those results become too large, the client is
+ * disconnected.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { ServerMessage } from '../../wire/client-protocol.ts';
@@ -19,19 +20,19 @@ import { messageBytes } from '../contract/message-bytes.ts';
 import { ReturnTimes } from './return-times.ts';
 import type { NodeLimits } from '../config/settings.ts';
 
-/** If more than this waits in the socket, the node stops reading from the client. */
+/** If a socket's send buffer holds more bytes than this, the node stops reading from that client. */
 const BUFFERED_BYTES_PAUSE = 1024 * 1024;
-/** A frame is complete at about this size; one large answer may exceed it. The SDK accepts much more. */
+/** The target size of a frame to a client; one large answer may exceed it. The SDK accepts much larger frames. */
 const FRAME_BYTES = 4 * 1024 * 1024;
 /**
- * The limit for results of writes that the client does not take. In a session results are limited to far less and can
- * be requested again. So this affects only clients that write without a session and ask for large previous values.
+ * A client is disconnected if the unsent results of its writes exceed this size. A session limits its results to far
+ * less, so this affects only clients that write without a session and ask for large previous values.
  */
 const UNTAKEN_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * How many clients get low-priority messages at a time. A new leader, for example, is announced to all ten thousand
- * clients. Doing this at once would take 0.1 s, in which votes, heartbeats and answers wait.
+ * The maximum number of clients that get low-priority messages in one flush. A new leader, for example, is announced to
+ * all clients. Sending that to ten thousand at once would delay votes, heartbeats and answers by 0.1 s.
  */
 const TOLD_PER_FLUSH = 100;
 
@@ -44,10 +45,10 @@ interface Client {
   readonly source: FrameSource;
   readonly outbox: ServerMessage[];
   readonly untaken: Held;
-  /** An incomplete message, and frames that wait for the loop. */
+  /** The memory of a partly received message, and of received frames that the loop has not processed yet. */
   readonly unfinished: Held;
   closing: boolean;
-  /** The client does not take its answers. */
+  /** True while the socket's send buffer is too full, because the client does not read its answers fast enough. */
   paused: boolean;
   /** The size of the frames that the loop has not processed yet. */
   aheadBytes: number;
@@ -66,9 +67,7 @@ export class ClientPort {
   readonly #nextId: () => ConnectionId;
   readonly #endOfTurn: HostClock['endOfTurn'];
   readonly #clients = new Map<ConnectionId, Client>();
-  /**
-   * Connections with messages to send: answers and events in the first set, only low-priority messages in the second.
-   */
+  /** The connections with answers or events to send. `#told` has the connections with low-priority messages. */
   #answered = new Set<ConnectionId>();
   readonly #told = new Set<ConnectionId>();
   readonly #intake: FrameIntake;
@@ -131,7 +130,7 @@ export class ClientPort {
       this.#told.delete(connection);
       this.#post({ type: 'clientClosed', connection });
     });
-    // After an error ws closes the connection itself, and the close event follows.
+    // Only count the error: the `ws` library closes the connection itself, and the close event follows.
     socket.on('error', () => {
       this.#invalidFrames += 1;
     });
@@ -175,7 +174,8 @@ export class ClientPort {
   /** Sends one frame to each client with messages. Called at the end of a turn. */
   flush(): void {
     this.#intake.turned();
-    // Most turns send no answer. As in turn-bytes.ts, a new set costs less than clearing one.
+    // The set is replaced only if it is not empty, because most turns send no answer. Allocating a new set is cheaper
+    // than `clear()`.
     if (this.#answered.size > 0) {
       for (const connection of this.#answered) {
         this.#told.delete(connection);
@@ -208,8 +208,8 @@ export class ClientPort {
   }
 
   /**
-   * Messages that do not fit stay unencoded until there is room. Most of their size is values that the state contains
-   * anyway.
+   * Sends the client's queued messages until its send buffer is full. The other messages stay queued and unencoded,
+   * which costs little memory: they mostly refer to values that the state machine holds anyway.
    */
   #flushClient(connection: ConnectionId, client: Client): void {
     const { socket } = client;
@@ -269,7 +269,7 @@ export class ClientPort {
     this.#post({ type: 'clientSlow', connection, isSlow: false });
   }
 
-  /** Clients still get the results of their writes. */
+  /** Closes all connections. Queued messages are sent first, so that clients get the results of their writes. */
   closeAll(): void {
     this.#cancelRest?.();
     this.#cancelRest = null;
@@ -277,22 +277,22 @@ export class ClientPort {
     this.#intake.close();
     for (const [connection, client] of this.#clients) {
       this.#send(connection, client, Number.POSITIVE_INFINITY);
-      // Read the client's close frame as well.
+      // Resume a paused socket, so that the client's close frame can be read.
       client.socket.resume();
       client.socket.close(CLOSE_GOING_AWAY);
     }
   }
 }
 
-/** Reads from the client, or pauses if it must wait. */
+/** Pauses reading from the socket while the client is slow or has unprocessed frames, and resumes it otherwise. */
 function readFrom({ socket, paused, aheadBytes }: Client): void {
   if (paused || aheadBytes > 0) socket.pause();
   else socket.resume();
 }
 
 /**
- * Small messages that may go to thousands of clients at once. Answers have priority over them. Watch events are not
- * among them, because each watch needs its own.
+ * Returns true for low-priority messages: small ones that may go to thousands of clients at once. Answers are sent
+ * before them. Watch events have normal priority, because each watch needs its own events.
  */
 function isNews({ type }: ServerMessage): boolean {
   return type === 'progress' || type === 'topology' || type === 'goodbye';

@@ -1,6 +1,6 @@
 /**
- * The connections of clients: admission, limits and answers. Each connection has a number. Whether it is a WebSocket or
- * a single HTTP request is decided outside of the loop.
+ * Handles client connections inside the node's loop: admission, limits and answers. A connection is only a number here.
+ * The loop does not know whether it is a WebSocket or a single HTTP request.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { AnyQueryResult, Failure, Reply } from '../../kv/contract/operation.ts';
@@ -55,7 +55,10 @@ interface SessionsOptions
   readonly members: MemberDirectory;
 }
 
-/** Finding and sending one record takes about 3 µs, as long as sending this many bytes. */
+/**
+ * The minimum cost of one record in an answer, in bytes. Finding and sending a record takes about 3 µs, which is as
+ * long as sending this many bytes.
+ */
 const BYTES_PER_RECORD = 768;
 
 const NO_LEASE: AnyQueryResult = { type: 'leaseInspect', lease: null, keys: [] };
@@ -64,7 +67,7 @@ interface ClientSession extends Sender {
   heardAt: Millis;
   greeted: boolean;
   readonly address: string | undefined;
-  /** It may be silent for as long as it likes. */
+  /** True for a client in the same process. Such a client is never disconnected for being idle. */
   readonly isLocal: boolean;
 }
 
@@ -79,7 +82,7 @@ interface ClientConnectionsParts {
 
 export class ClientConnections {
   readonly watches: Watches;
-  /** Call `publishTopology` after a change. */
+  /** The members that clients are told about. Call `publishTopology` after changing them. */
   readonly members: MemberDirectory;
   readonly #view: LeaderView;
   readonly #machine: StateMachine;
@@ -150,14 +153,16 @@ export class ClientConnections {
     if (this.#sessions.size === 1) this.#silenceCheckAt = now + SILENCE_MS_MAX;
   }
 
-  /** Applies to the next requests. Watches that are no longer allowed end in the next turns. */
+  /**
+   * Replaces the access rules for all further requests. Watches that the new rules forbid end within the next turns.
+   */
   setRules(rules: AccessRules | null, now: Millis): void {
     this.#rules = rules;
     this.#rulesSince = now;
     this.watches.recheck();
   }
 
-  /** Returns null if the caller may do everything. */
+  /** Returns the rights of a caller, or null if the caller may do everything. */
   #rightsOf(caller: Caller): Rights | null {
     return this.#rules?.rightsOf(caller) ?? null;
   }
@@ -180,8 +185,8 @@ export class ClientConnections {
   }
 
   /**
-   * Reports that a client takes less than it is sent, or has caught up. While the node does not read from it, its
-   * silence means nothing, and the port decides whether it is still there.
+   * Called when a client falls behind in reading its answers, and when it has caught up. The node does not read from a
+   * slow client, so the idle timeout is suspended. The client port disconnects the client if necessary.
    */
   isSlow(connection: ConnectionId, isSlow: boolean, now: Millis): void {
     const session = this.#sessions.get(connection);
@@ -200,7 +205,7 @@ export class ClientConnections {
     const session = this.#sessions.get(connection);
     if (session === undefined) return;
     this.#requests.now = now;
-    // Messages that had arrived before are still read.
+    // `heardAt` is infinite for a slow client. Keep that value: messages that arrived before the pause still get here.
     session.heardAt = Math.max(session.heardAt, now);
     for (const message of messages) {
       if (!session.greeted && message.type !== 'hello') {
@@ -297,7 +302,10 @@ export class ClientConnections {
     return false;
   }
 
-  /** Creates the answer from the current state. Returns its cost in bytes. */
+  /**
+   * Sends the result of a read to its client. Returns the cost of the answer in bytes: its estimated size, but at least
+   * `BYTES_PER_RECORD` for each record. Returns 0 if the result was not sent.
+   */
   answerRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): number {
     const denial = this.#denialSince(request);
     if (denial !== null) {
@@ -319,13 +327,18 @@ export class ClientConnections {
     return cost;
   }
 
-  /** A read may have waited since before the access rules changed. */
+  /**
+   * Checks the caller's rights again if the access rules changed while the read was waiting. Returns null if allowed.
+   */
   #denialSince(request: ReadRequest): Denial | null {
     if (request.takenAt > this.#rulesSince) return null;
     return this.#rightsOf(request.caller)?.refusalOf(needsOfQuery(request.query)) ?? null;
   }
 
-  /** A lease names its keys, so it is shown only to its owner. Only the state knows the owner. */
+  /**
+   * Returns false if the result describes a lease that the caller may not see. The result lists the lease's keys, so
+   * only the owner and callers with all rights get it. The check is made here, because only the state knows the owner.
+   */
   #mayShow(caller: Caller, found: AnyQueryResult): boolean {
     if (found.type !== 'leaseInspect' || found.lease === null) return true;
     return caller === found.lease.caller || this.#rightsOf(caller) === null;
@@ -353,7 +366,7 @@ export class ClientConnections {
     this.#send(request.connection, request.id, ...why);
   }
 
-  /** Returns true if the client still waits for the result. */
+  /** Closes a request and records its latency. Returns false if it was closed already and must not be answered. */
   #settle(request: ClientRequest): boolean {
     if (!this.#requests.settle(request)) return false;
     this.#meters.answered(request.kind, this.#requests.now - request.takenAt);
@@ -386,7 +399,7 @@ export class ClientConnections {
     }
   }
 
-  /** The loop does not run again. */
+  /** Called when the loop has halted for good. Writes the audit records of the writes that are still open. */
   halted(): void {
     this.#audit?.halted();
   }
@@ -407,7 +420,7 @@ export class ClientConnections {
   }
 }
 
-/** Returns the number of records of a read that is answered at once. Long reads count their steps instead. */
+/** Returns the number of records of a get or scan, and 0 for other reads, whose cost is counted in steps. */
 function recordCount(result: AnyQueryResult): number {
   return result.type === 'get' || result.type === 'scan' ? result.records.length : 0;
 }

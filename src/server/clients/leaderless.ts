@@ -5,8 +5,8 @@ import type { ReadPath } from '../reads/read-path.ts';
 import type { WritePath } from '../writes/write-path.ts';
 
 /**
- * Decides when requests that need a leader are refused because there is none. This takes a while, because most
- * elections end sooner.
+ * Decides when requests that need a leader are refused because there is no leader. Requests first wait for `afterMs`,
+ * because most elections end within that time.
  */
 export class Leaderless {
   readonly #view: LeaderView;
@@ -17,14 +17,17 @@ export class Leaderless {
     this.#afterMs = afterMs;
   }
 
-  /** Returns null while there is a leader, or may soon be one. */
+  /** Returns the message for refusing a request, or null if there is a leader or the wait for one is not over yet. */
   refusal(now: Millis): string | null {
     const leaderlessMs = this.#view.leaderlessMs(now);
     if (this.#view.leader !== null || leaderlessMs < this.#afterMs) return null;
     return `no leader for ${(leaderlessMs / 1000).toFixed(1)} s: fewer than a majority of the nodes can reach each other`;
   }
 
-  /** Refuses the waiting requests. Returns false while some of them still have to be answered. */
+  /**
+   * Fails waiting requests and watches with NO_QUORUM if there has been no leader for too long. Watches are failed in
+   * batches: returns false if some remain for another call.
+   */
   turnAway(
     now: Millis,
     writes: Pick<WritePath, 'noQuorum'>,
@@ -38,7 +41,9 @@ export class Leaderless {
     return clients.watches.failSome('NO_QUORUM', refusal);
   }
 
-  /** Returns when requests will be refused, unless there is a leader by then. */
+  /**
+   * Returns the time at which refusals will begin. Returns Infinity if there is a leader or they have already begun.
+   */
   refusesAt(now: Millis): Millis {
     if (this.#view.leader !== null) return Number.POSITIVE_INFINITY;
     const left = this.#afterMs - this.#view.leaderlessMs(now);

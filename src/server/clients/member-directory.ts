@@ -11,8 +11,8 @@ import type { ClusterFacts } from '../contract/loop-io.ts';
 export class MemberDirectory {
   readonly #view: LeaderView;
   /**
-   * The newest committed members. Before any are committed, these are the founders, which clients treat as older than
-   * any others.
+   * The members of the newest committed membership. The initial value comes from the log and may be uncommitted.
+   * `#index` is then 0, so that clients treat this list as older than any other.
    */
   #members: readonly MemberId[];
   #index: LogIndex;
@@ -29,32 +29,35 @@ export class MemberDirectory {
   }
 
   /**
-   * False while this node's log does not contain it as a member. A node that joins has no data until then, and knows
-   * only the founders.
+   * True if the membership in this node's log includes this node. A joining node has no data until then, and knows only
+   * the founding members.
    */
   get hasSelf(): boolean {
     return this.#hasSelf;
   }
 
-  /** Returns true if clients must be informed. */
+  /** Applies a change of membership. Returns true if the committed members have changed and clients must be told. */
   become({ membership, index, isCommitted }: MembersInForce): boolean {
     const members = membersOf(membership);
     this.#hasSelf = members.includes(this.#view.self);
-    // An uncommitted change may be overwritten, and its index may then belong to another membership.
+    // Clients are told only of committed changes: an uncommitted one may be overwritten, and its index reused.
     if (!isCommitted || (index === this.#index && members.join() === this.#members.join())) return false;
     this.#index = index;
     this.#members = members;
     return true;
   }
 
-  /** Returns true if the address is new. */
+  /** Stores the client address of a member. Returns true if the address has changed. */
   learn(id: MemberId, client: string): boolean {
     if (this.#addresses.get(id) === client) return false;
     this.#addresses.set(id, client);
     return true;
   }
 
-  /** While a node replaces its lost directory, two members have its name, and one of them has an address. */
+  /**
+   * Returns the client address for each node name. While a node replaces its lost data directory, two members have the
+   * same name; the one with a known address is used.
+   */
   #named(): ReadonlyMap<string, string> {
     const found = new Map<string, string>();
     for (const id of this.#members) {

@@ -1,12 +1,12 @@
 /**
- * Tells clients when to connect again if the node does not serve yet, one after another. All clients of a cluster try
- * to connect to a node that starts. If it had to refuse thousands of them again and again, its start would take long.
+ * Staggers the reconnects of clients that a node refuses because it does not serve yet. All clients of a cluster try to
+ * connect to a starting node. Refusing thousands of them again and again would slow down its start.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 
-/** Refusing a client takes about half a millisecond. */
+/** The gap between the retry times of two clients. Refusing one client takes about half a millisecond. */
 const GAP_MS: Millis = 5;
-/** The upper limit, so that the node gets its clients soon after it serves. */
+/** The longest retry delay, so that clients return soon after the node begins to serve. */
 const WAIT_MS_MAX: Millis = 10_000;
 
 export class ReturnTimes {
