@@ -1,4 +1,4 @@
-/** The stores that a core uses, and its effects beyond those of its loop. */
+/** The callbacks through which a `NodeCore` acts on the rest of the node, such as sending messages. */
 import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
@@ -10,22 +10,22 @@ export interface CoreEffects
   members(change: MembersInForce): void;
   /** Sends the queued messages. Called at the end of every turn, and after messages that are queued between turns. */
   flush(): void;
-  /** A received snapshot is durable and newer than the whole state of this core, which must be replaced. */
+  /** Called when a snapshot from a peer is durable and newer than this core's state. The core must then be replaced. */
   installed(restored: Restored): void;
   /** Returns the free disk space at the last check, or null if it is unknown. */
   freeBytes(): number | null;
-  /** The leader has proof that this disk lost data that it had acknowledged. */
+  /** Called when the leader `by` has proof that this node has lost log entries that it had acknowledged. */
   hasForgotten(by: MemberId): void;
-  /** Another node has a different state, and no majority shows which one is right. */
+  /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   isInDoubt(): boolean;
   /** Returns the last index at which a majority had the same state as this node. */
   agreedIndex(): LogIndex;
   failed(error: unknown): void;
 }
 
-/** What a core finds on disk. */
+/** The log, the snapshots and the restored state with which a core starts, read from the data directory. */
 export interface CoreStores {
-  /** The member that the directory belongs to. */
+  /** This node's member id: its name and the incarnation of its data directory. */
   readonly self: MemberId;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;

@@ -1,10 +1,10 @@
 /**
- * Runs the consensus core of a node whose cluster is known. A core cannot replace its own state. When a snapshot was
- * received, it is stopped, and a new core opens the data directory as after a restart:
+ * Runs the consensus core of a node whose cluster is known. A core cannot replace its own state. So when a snapshot
+ * arrives from a peer, the core is stopped, and a new core opens the data directory as after a restart:
  *
  *   open log and newest snapshot ──► run the core ──► a snapshot was received ──► stop, close the log ──► open …
  *
- * If acknowledged data is lost, the directory can no longer be used (node.ts).
+ * If the node has lost data that it had acknowledged, node.ts replaces the data directory.
  */
 import type { MemberId, Position } from '../../raft/contract/types.ts';
 import { isLoss } from '../../storage/index.ts';
@@ -25,18 +25,20 @@ import { type Restored, restoreState, stateOptions } from '../snapshots/restore.
 
 export interface CoreLifeEffects
   extends Omit<CoreEffects, 'installed' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'> {
-  /** The connected nodes with their client addresses. */
+  /** The client address of each connected peer. */
   readonly linked: ReadonlyMap<MemberId, string>;
-  /** The current voters. */
   voters(): readonly MemberId[];
-  /** A core is open, but does not run yet. */
+  /** Called when a new core has been created, just before it starts. */
   opened(): void;
   /**
-   * Data that was acknowledged from this directory may be lost, and other nodes have it. From now on the node serves
-   * nothing.
+   * Called when this node may have lost data that it had acknowledged, and the cluster has other nodes to get it from.
+   * The data directory must not be used any more.
    */
   lost(why: QuorateError): void;
-  /** Open requests and a requested stop are lost, so all clients must be disconnected. */
+  /**
+   * Called when the core stops serving. Its open requests will never be answered and an orderly stop will never finish,
+   * so the node must disconnect all clients.
+   */
   interrupted(): void;
 }
 
@@ -92,12 +94,12 @@ export class CoreLife {
     });
   }
 
-  /** null while no core serves: at the start, between two cores, and while the state is known to be wrong. */
+  /** The core that serves requests. null at startup, between two cores, and while the state is known to be wrong. */
   get core(): NodeCore | null {
     return this.#guard.isQuarantined ? null : this.#core;
   }
 
-  /** null unless the state is wrong. Otherwise why, and what the node waits for. */
+  /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
   get recovering(): string | null {
     return this.#guard.waitingFor;
   }
@@ -124,12 +126,12 @@ export class CoreLife {
     this.#guard.halt();
   }
 
-  /** Runs one task after another, because each of them writes the identity file. */
+  /** Queues `work` behind earlier tasks. Tasks must not overlap, because they may write the identity file. */
   readonly #begin = (work: () => Promise<void>): void => {
     this.#opening = this.#opening.then(work).catch((error: unknown) => this.#effects.failed(error));
   };
 
-  /** Resolves when no disk operation is in progress. */
+  /** Stops the core and closes its state machine. Resolves when no disk operation is in progress. */
   async close(): Promise<void> {
     this.#closed = true;
     this.halt();
@@ -163,14 +165,14 @@ export class CoreLife {
     this.#effects.flush();
   }
 
-  /** Forgets the core. */
+  /** Drops the reference to the halted core, and tells the write counts and the state guard that it is gone. */
   #letGo(): void {
     this.#core = null;
     this.#writeCounts.closed();
     this.#guard.closed();
   }
 
-  /** The log is sound, but other nodes know that it was once longer. */
+  /** Halts the core and reports lost data: a peer has proof that this node's log was once longer than it is now. */
   #hasForgotten(why: string): void {
     if (this.#core === null || this.#closed) return;
     this.halt();
@@ -182,7 +184,10 @@ export class CoreLife {
     }
   }
 
-  /** The log is sound and the core continues with it, but serves nothing until it has the right state. */
+  /**
+   * Disconnects the clients and records on disk that the state machine's data is wrong. The log is intact, so the core
+   * keeps running, but it serves no requests until it has fetched the right state.
+   */
   #isWrong(reason: string): void {
     this.#log.error(
       { code: 'CORRUPT' },
@@ -192,7 +197,7 @@ export class CoreLife {
     this.#begin(() => this.#directory.distrust(reason));
   }
 
-  /** If two snapshots end at the same entry, this is the newer one. */
+  /** Returns the manifest of the snapshot that ends at `last`; the newest one if there are several. */
   #snapshotOf({ last }: Restored): SnapshotManifest {
     const snapshot = this.#directory.snapshots.manifests.find((each) => isSame(each.last, last));
     if (snapshot === undefined) throw new Error('the snapshot that was fetched is gone');
@@ -208,8 +213,8 @@ export class CoreLife {
     if (this.#closed) return fetched?.machine.close();
     const { snapshots } = this.#directory;
     const warn = (message: string): void => this.#log.warn({}, message);
-    // If the disk did not store the whole snapshot, it is not used. Then the log is the old one, and the node still
-    // lacks entries.
+    // Use the fetched state only if its snapshot is completely on disk. Otherwise the node restores its previous state,
+    // and still lacks entries.
     const isThere = fetched !== null && snapshots.manifests.some(({ last }) => isSame(last, fetched.last));
     const restored = isThere
       ? fetched

@@ -1,4 +1,4 @@
-/** Makes the status of a node, and says whether it is ready. */
+/** Builds the status of a node (`/v1/status`), and decides whether the node is ready. */
 import { createHash } from 'node:crypto';
 import type { ValueStatus } from '../../kv/rows/value-blocks.ts';
 import type { RaftStatus } from '../../raft/status.ts';
@@ -37,12 +37,12 @@ export interface StatusSources {
   readonly accessRules: RulesSource | null;
   readonly certificateValidMs: number | null;
   readonly unauthenticated: NodeStatus['unauthenticated'];
-  /** Milliseconds since 1970; 0 for never. */
+  /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
   readonly lastBackupAt: number;
   readonly started: Start;
 }
 
-/** The time of the start, by both clocks of the machine. */
+/** When the node started, by the monotonic clock (`at`) and by the wall clock (`wallAt`). */
 export interface Start {
   readonly machine: Pick<NodeHost, 'clock' | 'wallNow'>;
   readonly at: Millis;
@@ -112,7 +112,10 @@ function rulesStatus(source: RulesSource | null): NodeStatus['accessRules'] {
   return source === null ? null : { digest: source.rules.digest, fault: source.fault };
 }
 
-/** From two digests of the state itself, anyone could compute the record that was put in between. */
+/**
+ * Hashes the state digest before it is published. From the raw digests before and after a write, a reader could compute
+ * the record that was written.
+ */
 function shownDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);
 }

@@ -1,6 +1,7 @@
 /**
- * Runs a node's loop. Events that arrive together share one turn, and a timer wakes the loop when it asks for it.
- * Nearly every turn moves that time further away. So the timer is not changed, but set again if it fires too early.
+ * Runs a node's loop. Events that arrive together share one turn, and a timer wakes the loop at the time that it
+ * requests. Nearly every turn postpones that time. So the timer is not reset after each turn; if it fires too early, it
+ * is set again.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
@@ -9,16 +10,16 @@ import type { LoopEvent } from '../contract/loop-io.ts';
 import type { StageClock } from '../metrics/stage-clock.ts';
 import type { NodeLoop } from './node-loop.ts';
 
-/** Longer delays are shortened, because setTimeout accepts 31 bits. */
+/** The longest delay of the wake-up timer. It needs a limit, because setTimeout accepts only 31 bits. */
 const SLEEP_MS_MAX = 60_000;
 
 export interface DriverEffects {
   readonly stages: StageClock;
-  /** The timer fired this much later than planned. */
+  /** Reports that the wake-up timer fired `lateMs` later than planned. */
   woken(lateMs: Millis, now: Millis): void;
   /** Sends the queued messages. Called at the end of every turn. */
   flush(): void;
-  /** The loop threw an error and does not run again. */
+  /** Called when the loop has thrown an error. The loop does not run again. */
   fatal(error: unknown): void;
 }
 
@@ -27,7 +28,7 @@ export class EventDriver {
   readonly #clock: HostClock;
   readonly #effects: DriverEffects;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
-  /** Never later than `wakeAt`. */
+  /** When the timer fires; infinite if it is not set. It may fire before `wakeAt`, the time that the loop requested. */
   #alarmAt: Millis = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel = () => {};
   #cancelTurn: Cancel | null = null;

@@ -11,14 +11,18 @@ import { refuseOpenPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { ListenerHandlers, BoundListeners } from '../contract/listening.ts';
 
-/** `access` is null without TLS. Then every process that reaches the ports has full access. */
+/**
+ * Opens the client port and the peer port. `access` is null without TLS; then every process that reaches the ports has
+ * full access.
+ */
 export async function bindBoth(
   settings: NodeSettings,
   handlers: ListenerHandlers,
   access: Access | null = null,
   clock: Clock = systemClock,
 ): Promise<BoundListeners> {
-  // Checked again, because an embedding program may have changed the settings since they were resolved.
+  // The settings were checked for unprotected ports when they were resolved, but an embedding program may have changed
+  // them since.
   if (access === null) refuseOpenPorts(settings);
   const callers = new Callers(access, settings.trustedProxies ?? []);
   const client = await listen({
@@ -28,7 +32,8 @@ export async function bindBoth(
     onConnection: (socket, request) =>
       handlers.onClient(socket, callers.of(request), callers.addressOf(request)),
     onRequest: (request, response) => {
-      // Health checks do not keep a connection open, so they do not use up the limit.
+      // Close the connection after a request without credentials, such as a health check, so that such requests cannot
+      // use up the connection limit.
       if (access?.callerOf(request) === null) response.setHeader('connection', 'close');
       handlers.onHttp(request, response, callers.of(request), callers.addressOf(request));
     },
@@ -67,8 +72,8 @@ export async function bindBoth(
 }
 
 /**
- * Returns a call of an etcd client as an HTTP request. Its access token is in the header `token`. The headers are changed
- * and not copied, because a copy costs as much as the rest of this.
+ * Presents a gRPC call of an etcd client as an HTTP request, with its `token` header as a bearer token. `headers` is
+ * modified in place, because copying it would double the cost of this function.
  */
 function callOver(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
   const { ':authority': host, ':path': url, token } = headers;
@@ -76,7 +81,10 @@ function callOver(socket: Socket, headers: IncomingHttpHeaders): AnyRequest {
   return { socket, url, method: 'POST', headers: Object.assign(headers, { host }) };
 }
 
-/** Also used for open connections, after credentials were renewed or revoked. */
+/**
+ * Returns the function that checks a client's credentials. The listener calls it for each new request, and again for
+ * open connections after credentials were renewed or revoked.
+ */
 function refusalOfClient(access: Access, callers: Callers): NonNullable<ListenerOptions['refuse']> {
   return (request, wants) => {
     const refusal = access.refusalOfClient(request, wants);
@@ -114,7 +122,10 @@ function peerPort(settings: NodeSettings): Omit<ListenerOptions, 'onConnection'>
   };
 }
 
-/** Names in the list of peers belong to nodes of this cluster, so no web page can use them as `Host`. */
+/**
+ * Returns the names that a `Host` header may contain. The host names of the peers are safe to include: they belong to
+ * nodes of this cluster, so no foreign web page is served under them.
+ */
 function allowedHosts(settings: NodeSettings): readonly string[] {
   return [...settings.allowedHosts, ...settings.peers.map(({ address }) => address.host)];
 }
@@ -140,11 +151,17 @@ function behindTls(
   };
 }
 
-/** After a failover all clients of a node connect at once. Each needs a few kilobytes until its handshake has ended. */
+/**
+ * The most client connections that may be in their handshake at once. It is high because after a failover all clients
+ * of a node connect together. Each handshake needs a few kilobytes.
+ */
 const CLIENTS_ARRIVING_MAX = 1_024;
 
-/** A TLS handshake blocks the event loop for a millisecond. Refused clients try again. */
+/**
+ * The most TLS client connections that may be in their handshake at once. Each TLS handshake blocks the event loop for
+ * a millisecond. Refused clients retry.
+ */
 const SECURE_CLIENTS_ARRIVING_MAX = 256;
 
-/** Each node has one connection. The rest is for old connections that are still closing. */
+/** The most connections on the peer port. Each peer needs one; the rest allows for old ones that are still closing. */
 const PEER_CONNECTIONS_MAX = 64;

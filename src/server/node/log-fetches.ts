@@ -1,6 +1,6 @@
 /**
- * Reads entries from the disk that are no longer in memory, when the core requests them. For other nodes
- * `BackgroundPace` limits the speed.
+ * Reads log entries that are no longer in memory from disk, when the Raft core requests them. Reads of entries for a
+ * peer are rate-limited by `BackgroundPace`.
  */
 import { entryBytes } from '../../raft/log/entry-tail.ts';
 import type { Fetch } from '../../raft/contract/io.ts';
@@ -25,7 +25,7 @@ export class LogFetches {
     this.#options = options;
   }
 
-  /** The log may be closed after this call. */
+  /** Starts no further reads and drops the results of running ones, so that the log may be closed. */
   halt(): void {
     this.#isHalted = true;
   }

@@ -10,7 +10,7 @@ import type { NodeLoopOptions } from '../contract/loop-io.ts';
 import type { Meters } from '../metrics/meters.ts';
 import type { NodeSettings } from '../config/settings.ts';
 
-/** Returns the options of a core's loop, from the data that the core found on disk. */
+/** Builds the options of `NodeLoop` from the settings and from the data on disk. */
 export function loopOptions(
   settings: NodeSettings,
   genesis: Genesis,

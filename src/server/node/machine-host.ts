@@ -12,8 +12,8 @@ import { MachineHeap } from '../space/heap-meter.ts';
 import { bindBoth } from './listeners.ts';
 
 /**
- * Events that arrive in one iteration of the event loop share one turn, because the check phase comes after the poll
- * phase.
+ * The real clock and timers. `endOfTurn` uses `setImmediate`, which Node.js runs after it has polled for I/O. So all
+ * events of one iteration of the event loop share one turn.
  */
 const machineClock: HostClock = {
   now: () => Math.floor(performance.now()),
@@ -24,12 +24,18 @@ const machineClock: HostClock = {
   },
 };
 
-/** The file is visible only if the process crashes at the moment of its creation, and is empty then. */
+/**
+ * The file for values that do not fit into memory. It is unlinked right after it is created, so only a crash at that
+ * moment leaves it behind, empty.
+ */
 const SCRATCH_FILE = 'quorate.scratch';
 
 const STOCK_BYTES = 1_024;
 
-/** A follower uses random numbers at every append. Asking the system each time would take 2 % of its processor time. */
+/**
+ * Returns a source of random bytes that fetches them from the system in blocks. A follower needs a random number at
+ * every append, and a system call for each would take 2 % of its processor time.
+ */
 function stockOfRandomBytes(): (count: number) => Uint8Array {
   let stock: Uint8Array = new Uint8Array(0);
   return (count) => {
@@ -66,7 +72,7 @@ export const machineHost: NodeHost = {
   dialPeer: dialWebSocket,
 };
 
-/** Returns the host with a network on which every node and client is authenticated. */
+/** Returns a `NodeHost` for this machine whose connections use TLS and authenticate every peer and client. */
 export function behindTls(access: Access): NodeHost {
   return {
     ...machineHost,

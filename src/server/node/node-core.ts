@@ -34,7 +34,7 @@ import { loopOptions } from './loop-options.ts';
 import { traceAnswer, tracePeerMessage, traceReceived } from './message-trace.ts';
 import { NodeLoop } from './node-loop.ts';
 
-/** If more requests than this are open, background work leaves the disk to them. */
+/** With more open requests than this the node counts as busy, and the scrubber slows down its disk reads. */
 const BUSY_REQUESTS = 64;
 
 interface NodeCoreParts {
@@ -154,15 +154,15 @@ export class NodeCore implements RunningCore {
     return taking;
   }
 
-  /** The state is wrong. From now on it is not saved, and not sent to other nodes. */
+  /** Stops making snapshots of the state and sending them to peers. Called when the state is known to be wrong. */
   distrust(): void {
     this.#snapshots.distrust();
     this.scrubber.halt();
   }
 
   /**
-   * Requests a new state that contains at least the entry `least`. Called repeatedly until there is one. Meanwhile this
-   * node should not lead.
+   * Asks the peer `from` for a snapshot that contains the entry `least`, and gives up leadership if this node leads.
+   * Called repeatedly while this node's state is wrong.
    */
   refetch(from: MemberId, least: LogIndex): void {
     this.#snapshots.refetch(from, least);
@@ -175,7 +175,7 @@ export class NodeCore implements RunningCore {
     this.#snapshots.turn({ bytes, replayMs }, () => this.#applied());
   }
 
-  /** The node lacks entries that the others have compacted, so the commit index that it knows is old. */
+  /** True while this node needs a snapshot because the leader has compacted the entries that it lacks. */
   get isBehind(): boolean {
     return this.#snapshots.isBehind;
   }
@@ -218,8 +218,8 @@ export class NodeCore implements RunningCore {
         explain: this.#explain,
         drawName,
         roomFor: (freesBytes) => snapshotRoom(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
-        // The same limit as for reporting a shortage to the cluster. Otherwise the node could keep files that it does
-        // not need, and stay short.
+        // Uses the higher threshold, at which a disk stops counting as short of space. With the lower one the node
+        // could keep files that it does not need while it still reports a shortage to the cluster.
         isShort: () => isShort(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
         durableTerm: () => this.raft.status().durableTerm,
         isInDoubt: () => this.#effects.isInDoubt(),
@@ -316,7 +316,10 @@ export class NodeCore implements RunningCore {
     this.meters.stages.enter(before);
   }
 
-  /** A failed sync is not repeated, because the kernel may have dropped the data that it could not write. */
+  /**
+   * Halts the core and fails the node after a disk error. A failed sync is never retried, because the kernel may have
+   * dropped the data that it could not write.
+   */
   #diskFailed(cause: unknown): void {
     this.halt();
     if (QuorateError.is(cause)) return this.#effects.failed(cause);

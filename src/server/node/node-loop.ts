@@ -1,11 +1,12 @@
 /**
- * The node as a plain function of its inputs.
+ * The event loop of a node, as a deterministic function of its inputs.
  *
  *   loop.step(event, now)    accepts one event
- *   loop.turn(now)           runs all events through the core, then writes, sends, applies and answers; returns when to run again
+ *   loop.turn(now)           drains the Raft core, then writes, sends, applies and answers; returns when to run again
  *
  * A turn handles any number of events, so proposals, messages and syncs are batched. The loop uses no promise, timer,
- * clock or socket. What takes time is requested from the ports, and its result arrives as an event.
+ * clock or socket. It requests slow work, such as a disk write, through `LoopPorts`, and the result arrives as an
+ * event.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { Leadership, MembersInForce, Output, Settled } from '../../raft/contract/io.ts';
@@ -34,7 +35,7 @@ import { SpaceKeeper } from '../space/space-keeper.ts';
 import { Stopping } from './stopping.ts';
 import { WritePath } from '../writes/write-path.ts';
 
-/** The most passes through the core in one turn, so that other work is not delayed. */
+/** The most times that one turn drains the Raft core. The limit keeps a turn from delaying other work. */
 const ROUNDS_MAX = 8;
 
 interface NodeLoopParts {
@@ -163,12 +164,12 @@ export class NodeLoop {
     return this.#applier.applied;
   }
 
-  /** The size of the entries that this loop has applied. */
+  /** The total size in bytes of the entries that this loop has applied. */
   get appliedBytes(): number {
     return this.#applier.bytes;
   }
 
-  /** The estimated time in which a restart would apply them again. */
+  /** The estimated time that a restart would need to replay the entries that this loop has applied. */
   get replayMs(): Millis {
     return this.#applier.replayMs;
   }
@@ -177,7 +178,10 @@ export class NodeLoop {
     return this.#clients.openRequests;
   }
 
-  /** The number of open requests to the core, the leader and the log; 0 when the node is at rest. */
+  /**
+   * The number of proposals and reads that wait for the Raft core, for the leader, or for entries to be applied; 0 when
+   * the node is idle.
+   */
   get unanswered(): number {
     return this.#writes.unanswered + this.#reads.unanswered;
   }
@@ -228,7 +232,7 @@ export class NodeLoop {
     }
   }
 
-  /** Called when the loop does not run again. */
+  /** Called once the loop has been stopped for good. */
   halted(): void {
     this.#clients.halted();
   }
@@ -255,7 +259,7 @@ export class NodeLoop {
       coreWakeAt = output.wakeAt;
       if (this.#applier.isBehind) break;
       if (output.apply.length === 0 && output.settled.length === 0 && output.leadership === null) break;
-      // The results may allow the core or a waiting request to continue at once.
+      // This round produced results that may unblock the Raft core or a waiting request, so run again at once.
       coreWakeAt = now;
     }
     if (this.#isRelyingOnLeader && !this.#leaderless.turnAway(now, this.#writes, this.#reads, this.#clients))
@@ -321,7 +325,8 @@ export class NodeLoop {
     if (this.#view.isLeader && (!led || leadership.term !== term)) this.#clock.leadershipBegan(now);
     this.#reads.reask();
     this.#writes.routeWaiting();
-    // Clients are not told again that there is still no leader. With thousands of clients this would delay votes.
+    // Tell clients of the change, unless there was no leader before and there is still none. With thousands of clients,
+    // repeating that message would delay the election.
     if (leader !== null || this.#view.leader !== null) this.#clients.publishTopology();
   }
 

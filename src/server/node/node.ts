@@ -130,7 +130,7 @@ export class RunningNode {
     const post = (event: LoopEvent): void => this.core?.post(event);
     const heap = host.openHeap?.() ?? null;
     this.#heap = heap === null ? null : new HeapWatch({ heap, clock: host.clock, log: this.#log, post });
-    // Callers of `ready` also watch `failed`. Without a caller the rejection must not end the process.
+    // Avoid an unhandled rejection if nothing awaits `ready`. The same error is reported through `failed`.
     this.#ready.promise.catch(() => {});
   }
 
@@ -144,7 +144,7 @@ export class RunningNode {
     return this.#failed.promise;
   }
 
-  /** More details than `status`; null until the cluster is known. */
+  /** The running consensus core, which exposes more details than `status`; null while no core serves. */
   get core(): CoreLife['core'] {
     return this.#life?.core ?? null;
   }
@@ -162,7 +162,9 @@ export class RunningNode {
     return this.#bound.peer.address;
   }
 
-  /** Opens the ports before the data, so that a node whose ports are taken changes nothing. */
+  /**
+   * Starts the node. The ports are opened before the data directory, so that a port in use leaves the disk unchanged.
+   */
   async open(): Promise<void> {
     this.#listeners = await this.#host.bind(this.#settings, {
       onClient: this.#accept,
@@ -252,8 +254,8 @@ export class RunningNode {
   }
 
   /**
-   * Starts again with new connections and a new core. After `work` the directory belongs to another member, or to a
-   * member for the first time.
+   * Closes the peer connections and the core, runs `work`, and joins the cluster again. `work` changes the identity of
+   * the data directory: it replaces lost data, or records that the node was admitted as a member.
    */
   #beginAgain(former: Peers, work: () => Promise<void>): void {
     const [directory, life] = [this.#directory, this.#life];
@@ -273,7 +275,10 @@ export class RunningNode {
     this.#starting.catch((error: unknown) => this.#fail(error));
   }
 
-  /** Open requests and a requested stop are lost, so all clients must be disconnected. */
+  /**
+   * Disconnects all clients, because the core that had their open requests no longer serves. If an orderly stop was
+   * waiting for that core, it goes on to close the node.
+   */
   #interrupted(): void {
     if (this.#phase === 'stopping') this.#stopped.resolve();
     else this.#phase = 'starting';
@@ -335,13 +340,16 @@ export class RunningNode {
     return special ?? this.#peers?.waitingFor ?? 'opening the data directory';
   }
 
-  /** null unless the data cannot be used. Otherwise why, and what the node waits for. */
+  /** While the node recovers from lost or wrong data: the reason, and what the node waits for. Otherwise null. */
   get #recovering(): string | null {
     const hasLost = (this.#directory?.identity.replaces ?? null) !== null;
     return this.#life?.recovering ?? (hasLost ? this.#waitingFor() : null);
   }
 
-  /** Returns true if the change has begun, or false if nothing has to change. Throws the errors of `membershipFor`. */
+  /**
+   * Begins a membership change. Returns false if nothing has to change or no core runs. Throws the errors of
+   * `membershipFor`.
+   */
   changeMembers(wish: MemberWish): boolean {
     return this.core !== null && this.#peers?.members.change(wish, this.core) === true;
   }
@@ -399,7 +407,7 @@ export class RunningNode {
     await this.#etcd.close();
     await this.#peers?.close();
     if (this.#listeners !== null) await closeAll(Object.values(this.#listeners));
-    // The caller of `startNode` gets this error. Here the start only has to be over.
+    // Only wait for the start to end. A failed start is reported through `startNode` or `failed`.
     await this.#starting.catch(() => {});
     await this.#life?.close();
     await this.#host.audit?.stop();
@@ -411,7 +419,7 @@ export class RunningNode {
     this.#log.error({ code: error.code, err: error.cause }, error.message);
     this.#life?.halt();
     this.#ready.reject(error);
-    // Nothing may be served or acknowledged after a failure. The reason is the same whether or not closing succeeds.
+    // Close the node first, so that nothing is served after a failure. Report `error` even if closing fails too.
     const told = (): void => this.#failed.resolve(error);
     this.#close().then(told, told);
   }

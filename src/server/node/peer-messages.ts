@@ -30,11 +30,12 @@ export function receivePeerMessages(
   for (const message of messages) {
     switch (message.type) {
       case 'raft':
-        // A connection belongs to one node, so messages in the name of another one are ignored.
+        // Ignore a Raft message whose sender is not the peer that this connection belongs to.
         if (message.message.from === peer) raft.step({ type: 'message', message: message.message }, now);
         break;
       case 'forward':
-        // Megabytes may be in transit, and the peer's answers to our append messages wait behind them.
+        // Count this as a sign of life from the peer: its replies to our appends may be queued behind megabytes of
+        // forwarded writes.
         raft.step({ type: 'arriving', peer }, now);
         writes.acceptForwarded(peer, message.batch, checkForwarded(message.requests, limits));
         break;
@@ -76,8 +77,8 @@ export function receivePeerMessages(
 }
 
 /**
- * Without a core the forwarded writes must be refused. Otherwise the sender would wait forever, and forward less and
- * less.
+ * Refuses forwarded writes while no core runs. Without an answer the sender would wait forever, and the unanswered
+ * writes would use up its forwarding window.
  */
 export function turnAwayForwarded(
   messages: readonly PeerMessage[],

@@ -18,9 +18,9 @@ export interface StartOptions {
 /**
  * Starts a node, and resolves when it listens. `ready` tells when it serves. Rejects with ADDRESS_IN_USE, DATA_LOCKED,
  * DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or CORRUPT. Rejects with CONFIG_INVALID if the peers
- * differ from the founders of the cluster, or if a certificate, the access rules or the file of the audit trail cannot be
- * used. Then nothing is left open. If the disk has too little space, the node first waits for it, and `failed` reports any
- * later error.
+ * differ from the founders of the cluster, or if a certificate, the access rules or the file of the audit trail cannot
+ * be used. After a rejection nothing is left open. If the disk has too little space, the node first waits for it, and
+ * `failed` reports any later error.
  */
 export async function startNode(settings: NodeSettings, options: StartOptions): Promise<RunningNode> {
   const { log } = options;

@@ -9,18 +9,25 @@ import type { ClientConnections } from '../clients/connections.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
 
-/** Clients that have not disconnected after this time are disconnected. */
+/** The longest duration of an orderly stop. Clients that are still connected after it are disconnected. */
 const GRACE_MS = 3_000;
 /**
- * Followers that do not know the new leader yet still forward writes to this node, which refuses them during this time.
+ * How long the node keeps running after it has transferred leadership. Followers that do not know the new leader yet
+ * still forward writes to it, and need a refusal so that they can retry safely.
  */
 const LINGER_MS = 100;
-/** If the new leader fails during the stop, this node may be elected again and has to repeat the transfer. */
+/**
+ * The shortest interval between two leadership transfers. A stopping node repeats the transfer if the first one failed
+ * or the node was elected again.
+ */
 const HAND_OVER_EVERY_MS = 100;
 
 type Phase = 'running' | 'handing-over' | 'draining' | 'stopped';
 
-/** Identifies the transfers of a stop. Those for a short disk have their own number (space/space-keeper.ts). */
+/**
+ * The `ref` of the leadership transfers that a stop requests. space/space-keeper.ts and leader/asked-transfer.ts use
+ * other numbers.
+ */
 const TRANSFER_REF = 0;
 
 interface StoppingParts {
@@ -69,7 +76,7 @@ export class Stopping {
     }
   }
 
-  /** Called before the core's turn. */
+  /** Repeats the leadership transfer if this node leads while it waits for its clients to leave. Called once a turn. */
   turn(now: Millis): void {
     const leads = this.#phase === 'draining' && this.#view.isLeader;
     if (leads && !this.#handsOver && now >= this.#handOverAt) this.#handOver(now);
@@ -81,7 +88,7 @@ export class Stopping {
     this.#raft.step({ type: 'transfer', ref: TRANSFER_REF, to: null }, now);
   }
 
-  /** Clients must disconnect now, whether or not the transfer succeeded. */
+  /** Handles the end of the leadership transfer: tells clients to disconnect, whether or not it succeeded. */
   transferred({ ref, ok }: Extract<Settled, { type: 'transferred' }>, now: Millis): void {
     if (ref !== TRANSFER_REF) return;
     this.#handsOver = false;
