@@ -14,10 +14,10 @@ import { genesisMembership } from '../contract/genesis-members.ts';
 
 export type { Identity };
 
-/** The result of recovery.ts and then log-joining.ts. */
+/** Whether a node could start from the directory, as decided by the checks in recovery.ts and log-joining.ts. */
 export type Verdict =
   | { readonly verdict: 'sound' }
-  /** The node would start, but first repair something and log it, such as a damaged snapshot. */
+  /** The node would start, after repairing the damage that `how` describes, such as a damaged snapshot. */
   | { readonly verdict: 'repaired'; readonly how: readonly string[] }
   | { readonly verdict: 'refused'; readonly error: QuorateError };
 
@@ -29,7 +29,7 @@ export async function enterDirectory(folder: string): Promise<PlaceAtRest> {
     await place[Symbol.asyncDispose]();
     throw error;
   });
-  // One of the files may be missing, so either is enough.
+  // A damaged directory may lack some files, so any `quorate.*` file or the `log` folder is enough to identify it.
   if (names?.some((name) => name.startsWith('quorate.') || name === 'log') === true) return place;
   await place[Symbol.asyncDispose]();
   throw noDataDirectory(folder);
@@ -41,8 +41,8 @@ function noDataDirectory(folder: string): QuorateError {
 }
 
 /**
- * Like `enterDirectory`. If the node has set its old data aside and still waits for others (storage/directory/replacement.ts), it
- * opens the old data, because that is the last copy.
+ * Like `enterDirectory`, but if the node has set its old data aside and has not rejoined its cluster
+ * (storage/directory/replacement.ts), opens that old data, which may be the last copy.
  */
 export async function enterLastData(folder: string): Promise<PlaceAtRest> {
   const place = await enterDirectory(folder);
@@ -52,7 +52,7 @@ export async function enterLastData(folder: string): Promise<PlaceAtRest> {
   return await enterDirectory(path.join(folder, LOST_FOLDER));
 }
 
-/** Rejects with CORRUPT or FORMAT_UNSUPPORTED. */
+/** Reads the identity file of the directory. Rejects with CORRUPT or FORMAT_UNSUPPORTED. */
 export async function readIdentity({ files, path: folder }: PlaceAtRest): Promise<Identity> {
   const record = await files.read(IDENTITY_FILE);
   if (record !== null) {
@@ -64,8 +64,8 @@ export async function readIdentity({ files, path: folder }: PlaceAtRest): Promis
 }
 
 /**
- * Returns an error if the directory replaces a lost one and the node has not joined again. Its log is empty then.
- * Otherwise null.
+ * Returns a RECOVERING error if the node has lost its data and has not rejoined its cluster, so that its log is empty.
+ * Otherwise returns null.
  */
 export function lossOf({ nodeId, replaces }: Identity): QuorateError | null {
   if (replaces === null) return null;
@@ -75,10 +75,10 @@ export function lossOf({ nodeId, replaces }: Identity): QuorateError | null {
   );
 }
 
-/** For a directory whose cluster was never founded. Its log is empty. */
+/** The empty membership, used to open the log of a directory whose cluster was never founded. */
 const NOBODY: Membership = { voters: [], outgoing: [], learners: [] };
 
-/** Opens the directory as a start does. */
+/** Runs the checks of a real start on the directory, and returns whether the node would start. */
 export async function judgeStart(place: PlaceAtRest): Promise<Verdict> {
   try {
     const identity = await readIdentity(place);

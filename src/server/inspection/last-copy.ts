@@ -1,7 +1,7 @@
 /**
- * Reads everything that a stopped node has, for the case that no other node has data any more: its snapshot and its
- * whole log. Both are checked as at a start. Only damage to the log's database that lost no entry is ignored. This also
- * works for a log that a start has refused and set aside, because that start would wait for other nodes forever.
+ * Reads the snapshot and the whole log of a stopped node, for the case that no other node has data any more. Both are
+ * checked as at a start, except that damage to the log's database is ignored if no entry was lost. This also works for
+ * a log that a start has refused and set aside, where the node itself would wait for its peers forever.
  */
 import type { StateMachine } from '../../kv/index.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -29,20 +29,20 @@ export interface LastCopy {
   readonly machine: StateMachine;
   readonly origin: Pick<SnapshotFacts, 'clusterId' | 'last' | 'term' | 'membership'>;
   /**
-   * The last entry that the node knew to be committed. Nodes learn this later than clients get their answers, so later
-   * entries may have been acknowledged as well and are included.
+   * The last entry that the node knew to be committed. `machine` includes later entries too, because a client may get
+   * its acknowledgement before this node learns of the commit.
    */
   readonly committedIndex: LogIndex;
   /**
-   * Damage that lost nothing, as far as the watermark and the state record show. The watermark may be a few batches
-   * behind.
+   * Describes damage that was ignored because it lost no entries, as far as the watermark file and the log's state
+   * record show. The watermark may be a few batches behind the log.
    */
   readonly passedOver: readonly string[];
 }
 
 /**
- * Rejects with CORRUPT, RECOVERING or FORMAT_UNSUPPORTED if anything is missing that the node had, and with
- * DATA_DIR_UNUSABLE if it never had anything.
+ * Rebuilds the state from the snapshot and the whole log. Rejects with CORRUPT, RECOVERING or FORMAT_UNSUPPORTED if
+ * some of the node's data cannot be read, and with DATA_DIR_UNUSABLE if the node never had data.
  */
 export async function readLastCopy(
   place: PlaceAtRest,
@@ -105,8 +105,8 @@ async function readCopy(
 }
 
 /**
- * The watermark only confirms that the log is complete and contains no data of its own. If there is no other copy, the
- * log is used without it. Returns false and does nothing if the watermark exists. The disk is not changed.
+ * Recreates a lost watermark file from the log's state record, in memory only, and returns true if it did. The
+ * watermark only confirms that the log is complete, so the last copy of a log is still usable without it.
  */
 async function replaceLostWatermark({ files }: PlaceAtRest, engine: KeyValueEngine): Promise<boolean> {
   const file = await files.read(WATERMARK_FILE);

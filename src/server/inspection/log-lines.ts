@@ -11,7 +11,7 @@ export interface EntryLine {
   readonly kind: Entry['kind'];
   /** The number of operations of each kind. */
   readonly operations: Readonly<Record<string, number>>;
-  /** The stored size. */
+  /** The size of the encoded entry. */
   readonly bytes: number;
 }
 
@@ -43,7 +43,7 @@ function operationsOf(entry: Entry): readonly string[] {
   try {
     return decodeEnvelope(entry.data).requests.map(({ operation }) => operation.type);
   } catch {
-    // The checksum matches, so another version of Quorate wrote the entry.
+    // The entry passed its checksum but cannot be decoded, so another version of Quorate must have written it.
     return ['unknown'];
   }
 }

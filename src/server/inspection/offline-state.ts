@@ -1,6 +1,6 @@
 /**
- * The state machine for commands that work without a node. Like a node, it has all keys in memory and a part of the
- * values.
+ * State machine options for commands that run without a node. As in a node, all keys stay in memory, and values beyond
+ * a budget go to a temporary file.
  */
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
@@ -13,8 +13,8 @@ import type { StateOptions } from '../snapshots/chunks.ts';
 const VALUES_BYTES = 8 * 1024 * 1024;
 
 /**
- * Values that do not fit into memory go to a temporary file in the folder. If that cannot be written, all values stay
- * in memory.
+ * Returns state machine options that put values beyond the memory budget into a temporary file in `folder`. If `folder`
+ * is not writable, all values stay in memory.
  */
 export function offline(folder: string): StateOptions {
   return { sessionLimits: undefined, newMemory: () => memoryWith(folder) };
@@ -34,8 +34,8 @@ function memoryWith(folder: string): StateMemory {
 const IN_MEMORY: StateOptions = { sessionLimits: undefined, newMemory: () => ALL_IN_MEMORY };
 
 /**
- * `work` writes its result to the folder and closes the state. If the disk is full because of the temporary file, it is
- * repeated with all values in memory.
+ * Runs `work`, which must write its result to `folder` and close its state machine. If the disk fills up, possibly
+ * because of the temporary file for values, `work` runs again with all values in memory.
  */
 export async function besideOffline<T>(
   folder: string,
@@ -54,7 +54,7 @@ function isOfFullDisk(error: unknown): boolean {
   return code === 'ENOSPC' || code === 'EDQUOT' || (error instanceof Error && isOfFullDisk(error.cause));
 }
 
-/** For commands that only check a state or count its content. Values are not kept. */
+/** State machine options that discard values beyond the memory budget, for commands that only check or count. */
 export const WITHOUT_VALUES: StateOptions = {
   sessionLimits: undefined,
   newMemory: () => ({

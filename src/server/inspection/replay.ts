@@ -23,13 +23,13 @@ export interface Replayed {
   /** The last entry that the node knew to be committed. Only other nodes know whether later ones are. */
   readonly committedIndex: number;
   readonly lastIndex: number;
-  /** What could not be used, and where the replay ended because of it. */
+  /** Describes each damaged part that was skipped or that ended the replay early. */
   readonly damage: readonly string[];
 }
 
 /**
- * `beyond` includes entries that the node did not know to be committed. Rejects with RECOVERING if there is nothing to
- * begin with.
+ * Loads the newest snapshot and applies the log up to the known commit index, or to its end if `beyond` is true.
+ * Rejects with RECOVERING if there is no usable snapshot and the log does not begin at the first entry.
  */
 export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Replayed> {
   const damage: string[] = [];
@@ -47,7 +47,8 @@ export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Repla
   });
   await snapshots.load(true);
   const { machine, last } = await restoreState(snapshots, state?.base.index ?? 0, offline(tmpdir()), warn);
-  // The snapshot was received as a replacement for the log. A start would delete the log first (log-joining.ts).
+  // If the log conflicts with the snapshot, the snapshot came from a peer to replace the log. Ignore the log, which a
+  // start would delete (log-joining.ts).
   if (await standsInPlaceOf(last, engine))
     return { machine, snapshotIndex: last.index, committedIndex: last.index, lastIndex: last.index, damage };
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
@@ -57,7 +58,10 @@ export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Repla
   return { machine, snapshotIndex: last.index, committedIndex, lastIndex, damage };
 }
 
-/** If the log has a different entry where the snapshot ends, the entries after it were never committed. */
+/**
+ * Returns true if the log has an entry of another term at the snapshot's last index. The log's entries from there on
+ * were never committed.
+ */
 async function standsInPlaceOf({ index, term }: Position, log: KeyValueEngine): Promise<boolean> {
   for await (const piece of walkLog(log, index, index)) {
     if (piece.kind === 'entry') return piece.entry.term !== term;
@@ -70,7 +74,7 @@ async function readStateRecord(engine: KeyValueEngine): Promise<StateRecord | nu
   return found.kind === 'sound' ? found.state : null;
 }
 
-/** Returns why the replay ended early, or null if it did not. Rejects when `interrupt` is aborted. */
+/** Applies log entries up to index `to`. Returns why it ended early, or null. Rejects when `interrupt` is aborted. */
 export async function applyLog(
   engine: KeyValueEngine,
   machine: StateMachine,
