@@ -5,8 +5,9 @@
  *   a chunk of a snapshot is damaged   the snapshot is removed and a new one made
  *   a block of the log is damaged      a new snapshot replaces the log up to there (Snapshots.replaceLog)
  *
- * If the damaged entry is not applied yet, the next pass finds it again, which follows soon. If the node restarts
- * before the log is replaced, the log is not complete, and the node replaces all of its data (core-life.ts).
+ * If the damaged entry is not applied yet, no snapshot can replace it, and the next pass, which follows soon, finds it
+ * again. If the node restarts before the log is replaced, it finds the log incomplete and replaces all of its data
+ * (core-life.ts).
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { CheckPlace, LogStore, SnapshotManifest, SnapshotStore } from '../../storage/index.ts';
@@ -15,19 +16,20 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { HostClock, ScrubPace } from '../contract/host.ts';
 
 export const SCRUB_PACE: ScrubPace = {
-  /** Even a slow disk reads 25 times as much. */
+  /** The scrubber's read rate. Even a slow disk can read 25 times as fast. */
   bytesPerSecond: 4 * 1024 * 1024,
   firstMs: 60_000,
   everyMs: 3_600_000,
   againMs: 30_000,
 };
 
-/** The shortest pause between two steps. */
+/** The shortest pause between two reads of the scrubber. */
 const REST_MS = 10;
-/** If a timer is this late, the event loop is busy. */
+/** If the scrubber's timer fires more than this late, the node counts as busy. */
 const LATE_MS = 20;
 /**
- * The pause after that. Then the scrubber continues in any case, because the data of a busy node must be checked too.
+ * The extra pause before the next read when the node is busy. After it the scrubber reads even if the node is still
+ * busy, because the data of a busy node must be checked too.
  */
 const BUSY_REST_MS = 1_000;
 
@@ -37,18 +39,18 @@ export interface ScrubberOptions {
   readonly store: Pick<SnapshotStore, 'manifests' | 'isListed' | 'read' | 'forget'>;
   readonly pace: ScrubPace;
   readonly isBusy: () => boolean;
-  /** The log is damaged at this index. */
+  /** Called when the log is damaged at the index `damagedAt`, to have a snapshot replace that part of the log. */
   readonly replaceLog: (damagedAt: LogIndex) => void;
   readonly warn: (message: string) => void;
   readonly failed: (error: unknown) => void;
 }
 
 export interface ScrubStatus {
-  /** The time since the last pass ended; -1 before the first one. */
+  /** The time since the scrubber finished its last pass over the disk; -1 before the first pass has ended. */
   readonly scrubbedMsAgo: Millis;
-  /** The number of bytes that it read. */
+  /** The number of bytes that the last pass read. */
   readonly scrubbedBytes: number;
-  /** What it found damaged. */
+  /** Describes each damaged snapshot or part of the log that the last pass found. */
   readonly damaged: readonly string[];
 }
 
@@ -106,7 +108,7 @@ export class Scrubber {
     });
   }
 
-  /** Checks the first snapshot from this chunk on, then the others. */
+  /** Checks the snapshots in the list one after another, beginning at `chunk` of the first one. */
   #checkSnapshots([manifest, ...others]: readonly SnapshotManifest[], chunk: number): void {
     if (manifest === undefined) return this.#end();
     const isRead = (bytes: Uint8Array | null): void => {

@@ -11,9 +11,9 @@ import type { LogIndex, MemberId, Position } from '../../raft/contract/types.ts'
 import { nameOf } from '../../wire/member-id.ts';
 import type { PeerMessage } from '../../wire/peer-protocol.ts';
 
-/** The number of digests kept for each voter. A node can be this many seconds behind and still be compared. */
+/** The number of digests kept for each voter, about one a second. A node that lags further is not compared. */
 const KEPT = 32;
-/** After this many further digests, missing ones are no longer waited for. */
+/** How long this node waits for the peers' digests of an entry, counted in its own later digests (one a second). */
 const WAITED_FOR = 5;
 
 type Told = Pick<Extract<PeerMessage, { type: 'stateDigest' }>, 'at' | 'digest'>;
@@ -22,17 +22,17 @@ export interface ComparisonOptions {
   readonly self: MemberId;
   readonly voters: () => readonly MemberId[];
   readonly send: (peer: MemberId, message: PeerMessage) => void;
-  /** A majority of all voters has a different state than this node. `right` are these voters. */
+  /** Called when a majority of all voters, listed in `right`, agree on a state that differs from this node's. */
   readonly isWrong: (at: LogIndex, right: readonly MemberId[]) => void;
   readonly warn: (message: string) => void;
 }
 
 export class StateComparison {
   readonly #options: ComparisonOptions;
-  /** The oldest first. */
+  /** The recent state digests of each voter, including this node; oldest first. */
   readonly #told = new Map<MemberId, Told[]>();
   readonly #linked = new Set<MemberId>();
-  /** Nodes that were already reported since they connected. */
+  /** Peers whose wrong state has been logged since they last connected, so that it is logged only once. */
   readonly #wrong = new Set<MemberId>();
   #agreedIndex: LogIndex = 0;
   #undecided: { readonly index: LogIndex; readonly sentence: string } | null = null;
@@ -51,7 +51,10 @@ export class StateComparison {
     return this.#undecided?.sentence ?? null;
   }
 
-  /** Another voter had a different state, and no majority has agreed with this node since. */
+  /**
+   * True if the voters' states differed at some entry, and no majority has agreed with this node at that entry or a
+   * later one.
+   */
   get isInDoubt(): boolean {
     const own = this.#told.get(this.#options.self) ?? [];
     return own.some(({ at }) => at.index > this.#agreedIndex && this.#statesAt(at.index).length > 1);
@@ -61,19 +64,19 @@ export class StateComparison {
     this.#linked.add(peer);
   }
 
-  /** The node may have another state when it connects again. */
+  /** Forgets the peer's digests, because it may have a different state when it reconnects. */
   peerDown(peer: MemberId): void {
     this.#linked.delete(peer);
     this.#told.delete(peer);
     this.#wrong.delete(peer);
   }
 
-  /** This node has a new state, so its earlier digests mean nothing. */
+  /** Forgets this node's own digests. Called when a new core starts with a newly loaded state. */
   begun(): void {
     this.#told.delete(this.#options.self);
   }
 
-  /** Reports a digest of this node's own state. */
+  /** Sends the digest of this node's state at the entry `at` to the peers, and compares it with theirs. */
   digested(at: Position, digest: string): void {
     const { self, send } = this.#options;
     const { index, term } = at;
@@ -97,14 +100,16 @@ export class StateComparison {
   }
 
   #keep(voter: MemberId, { at, digest }: Told): readonly Told[] {
-    // A restarted node sends digests for the same entries again.
+    // Replace an earlier digest for the same index: a restarted node replays its log and sends digests again.
     const others = (this.#told.get(voter) ?? []).filter((each) => each.at.index !== at.index);
     const told = [...others, { at, digest }].slice(-KEPT);
     this.#told.set(voter, told);
     return told;
   }
 
-  /** `isLate` means that missing digests are no longer waited for. */
+  /**
+   * Compares the voters' digests at `index` and reports the result. With `isLate`, does not wait for missing digests.
+   */
   #judge(index: LogIndex, isLate: boolean): void {
     const { self, isWrong } = this.#options;
     const voters = this.#options.voters();
@@ -140,7 +145,7 @@ export class StateComparison {
     return [...states.values()];
   }
 
-  /** Reports nodes with a wrong state to the operator. They discover it themselves and get a new state. */
+  /** Logs a warning for each peer whose state differs from the majority's. Those peers repair themselves. */
   #nameOthers(index: LogIndex, wrong: readonly MemberId[]): void {
     for (const id of wrong) {
       if (!this.#wrong.has(id))

@@ -19,17 +19,20 @@ import type { LoopEvent } from '../contract/loop-io.ts';
 import type { RunningCore } from '../contract/core.ts';
 import { StateComparison } from './state-comparison.ts';
 
-/** A node that is asked for a snapshot may have to make one first. After this time another node is asked. */
+/**
+ * How long this node waits for a snapshot from one peer before it asks the next. The peer may have to make the snapshot
+ * first.
+ */
 const NEXT_AFTER_MS = 15_000;
 
 export interface GuardOptions {
   readonly clock: HostClock;
   readonly self: MemberId;
   readonly voters: () => readonly MemberId[];
-  /** How often a failed step is tried again. */
+  /** The interval at which the request for a snapshot is repeated while the state is wrong. */
   readonly askEveryMs: Millis;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
-  /** From now on nothing may be served from the state. */
+  /** Called when this node's state is found to be wrong. The node must stop serving requests from it. */
   readonly isWrong: (reason: string) => void;
   readonly warn: (message: string) => void;
 }
@@ -37,7 +40,7 @@ export interface GuardOptions {
 interface Quarantine {
   readonly reason: string;
   readonly core: GuardedCore;
-  /** The new state must contain at least this entry. */
+  /** The snapshot that replaces the wrong state must contain at least the entry with this index. */
   readonly least: LogIndex;
   readonly right: readonly MemberId[];
   readonly since: Millis;
@@ -73,14 +76,17 @@ export class StateGuard {
     return this.#quarantine !== null;
   }
 
-  /** null unless the state is wrong. Otherwise why, and what the node waits for. */
+  /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
   get waitingFor(): string | null {
     if (this.#quarantine === null) return null;
     const { reason, from } = this.#quarantine;
     return `${reason}; ${from === null ? 'waiting for a connection to another node' : `fetching the state from ${nameOf(from)}`}`;
   }
 
-  /** This state may be the wrong one, so it is not sent to others. Otherwise a wrong state could reach a majority. */
+  /**
+   * True if the nodes' states differ and this node's may be the wrong one. It is then not sent to peers, because a
+   * wrong state could spread to a majority.
+   */
   get isInDoubt(): boolean {
     return this.#comparison.isInDoubt;
   }
@@ -90,7 +96,9 @@ export class StateGuard {
     return { agreedIndex, undecided };
   }
 
-  /** `distrusted` is the reason if an earlier process found that the state is wrong; otherwise null. */
+  /**
+   * Starts guarding a new core. `distrusted` is null, or the reason why its state was marked as wrong before a restart.
+   */
   opened(core: GuardedCore, distrusted: string | null): void {
     this.#comparison.begun();
     this.#core = core;
@@ -99,13 +107,13 @@ export class StateGuard {
     if (distrusted !== null) this.#begin(core, distrusted, others);
   }
 
-  /** The core has stopped. The next one begins with a new state. */
+  /** Called when the core has stopped. Ends the quarantine, because the next core loads a new state. */
   closed(): void {
     this.halt();
     this.#quarantine = null;
   }
 
-  /** Ends all checks and requests. */
+  /** Stops reacting to a wrong state, and stops requesting snapshots. */
   halt(): void {
     this.#core = null;
     this.#cancelTick();
