@@ -13,12 +13,13 @@ import type { SpaceKeeper } from '../space/space-keeper.ts';
 import type { TransferRequest } from '../contract/loop-io.ts';
 
 /**
- * More entries than a healthy follower lacks under full load, which is a few dozen. It gets them within milliseconds.
+ * The most committed entries that the target of a transfer may lack. A healthy follower under full load lacks a few
+ * dozen, and gets them within milliseconds.
  */
 const BEHIND_MAX = 1_000;
 /**
- * Identifies transfers whose result nobody needs. Those for a stop or a short disk have other numbers (stopping.ts,
- * space/space-keeper.ts).
+ * The `ref` of leadership transfers whose result is ignored (`handOver`). stopping.ts and space/space-keeper.ts use
+ * other numbers.
  */
 const HAND_OVER_REF: Ref = 2;
 const FIRST_REF: Ref = 3;
@@ -41,7 +42,10 @@ export class AskedTransfer {
   readonly #space: SpaceKeeper;
   readonly #silentMsMax: Millis;
   readonly #asked = new Map<Ref, Asked>();
-  /** The core gave up these transfers after the other node had begun its election, so it may still win. */
+  /**
+   * Transfers that the Raft core has ended, but that are not answered until the next leader is known. The target may
+   * still be running its election.
+   */
   readonly #undecided = new Set<Asked>();
   #nextRef = FIRST_REF;
 
@@ -75,7 +79,9 @@ export class AskedTransfer {
     if (this.#view.isLeader) this.#raft.step({ type: 'transfer', ref: HAND_OVER_REF, to: null }, now);
   }
 
-  /** Returns the node that takes over, or why none can. */
+  /**
+   * Returns the voter named `to`, or the most up-to-date voter if `to` is null, or the reason why it cannot take over.
+   */
   #targetOf(to: string | null, now: Millis): PeerStatus | string {
     const status = this.#raft.status();
     const voters = status.peers.filter(({ id }) => status.membership.voters.includes(id));
@@ -97,7 +103,7 @@ export class AskedTransfer {
     const name = nameOf(id);
     if (!linkUp || this.#view.linkTo(id) === null)
       return `${name} is not reachable from ${nameOf(this.#view.self)}`;
-    // Allow a longer silence if packets get lost or machines are busy.
+    // `patience` extends the timeout while packets are being lost or machines are busy.
     if (now - contactAt >= this.#silentMsMax * this.#raft.patience(now))
       return `${name} has not answered for ${now - contactAt} ms`;
     if (state === 'snapshot') return `${name} is far behind and is fetching a snapshot`;

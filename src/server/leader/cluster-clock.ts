@@ -10,55 +10,57 @@ import { peekClusterTime } from '../../wire/envelope.ts';
  *   new leader at now = 77             (anchor: 5,120 at 77)
  *   its entry at now = 90                    5,133
  *
- * Cluster time must never run faster than real time, or a lease would end early. So a truncated stamp no longer counts:
- * its leader may have written it after others had continued from an earlier one. And time in which the leader could
- * commit nothing does not count (lost-time.ts).
+ * Cluster time must never run faster than real time, or a lease would end early. So the stamps of truncated entries are
+ * ignored: a deposed leader may have written them after its successor had continued from an earlier stamp. Time in
+ * which the leader could not commit is not counted either (lost-time.ts).
  */
 export class ClusterClock {
-  /** The highest stamp in the log that was found at the start. Its entry is at or before `through`. */
+  /** The highest cluster time in the log at startup, and the last index that may hold it; null once that is applied. */
   #stored: { readonly stamp: Millis; readonly through: LogIndex } | null;
-  /** The stamps of entries that are not applied yet, ascending. */
+  /** The cluster time (`stamp`) of each entry that is not applied yet, in log order. */
   #tail: { readonly index: LogIndex; readonly stamp: Millis }[] = [];
   #applied: Millis = 0;
   #anchor: { readonly stamp: Millis; readonly at: Millis } | null = null;
   #last: Millis = 0;
 
-  /** `through` is the last entry of the stored log, and `highestInLog` the highest stamp in it. */
+  /** `highestInLog` is the highest cluster time in the log at startup, and `through` is that log's last index. */
   constructor(highestInLog: Millis, through: LogIndex) {
     this.#stored = { stamp: highestInLog, through };
   }
 
   /**
-   * The highest stamp in this node's log, committed or not. Stamps never decrease, so it is the last one. Entries that
-   * were found at the start may have been truncated since.
+   * The highest cluster time in this node's log, committed or not. It may be too high if entries that were in the log
+   * at startup have been truncated since.
    */
   get highest(): Millis {
     return this.#tail.at(-1)?.stamp ?? Math.max(this.#stored?.stamp ?? 0, this.#applied);
   }
 
-  /** Reports a change of the log. */
+  /** Records the truncation and the appended entries of one write to the log. */
   wrote({ truncateFrom, append }: Pick<Write, 'truncateFrom' | 'append'>): void {
     if (truncateFrom !== null) this.truncated(truncateFrom);
     for (const entry of append)
       if (entry.kind === 'command') this.appended(entry.index, peekClusterTime(entry.data));
   }
 
-  /** An entry with this stamp was appended. Entries at or after its index are gone. */
+  /**
+   * Records that an entry with the cluster time `stamp` was appended at `index`, replacing any entries from there on.
+   */
   appended(index: LogIndex, stamp: Millis): void {
     this.truncated(index);
     this.#tail.push({ index, stamp });
   }
 
-  /** Entries at or after `from` are gone. */
+  /** Forgets the cluster times of the entries from index `from` on, which were truncated from the log. */
   truncated(from: LogIndex): void {
     while ((this.#tail.at(-1)?.index ?? 0) >= from) this.#tail.pop();
-    // The rest of the stored log is before `from`.
+    // Of the entries that were in the log at startup, only those before `from` remain.
     if (this.#stored !== null && this.#stored.through >= from) {
       this.#stored = { stamp: this.#stored.stamp, through: from - 1 };
     }
   }
 
-  /** `clusterTimeMs` is the highest stamp that was applied. */
+  /** Records that the log is applied up to `index`, where the state machine's cluster time is `clusterTimeMs`. */
   applied(index: LogIndex, clusterTimeMs: Millis): void {
     this.#applied = clusterTimeMs;
     if (this.#stored !== null && this.#stored.through <= index) this.#stored = null;
@@ -75,12 +77,12 @@ export class ClusterClock {
     this.#anchor = null;
   }
 
-  /** Subtracts time that does not count (lost-time.ts). */
+  /** Holds cluster time back by `ms`, a period in which this leader could not commit (lost-time.ts). */
   lost(ms: Millis): void {
     if (this.#anchor !== null) this.#anchor = { stamp: this.#anchor.stamp, at: this.#anchor.at + ms };
   }
 
-  /** Returns the stamp for an entry that this leader appends now. It is never lower than another stamp in the log. */
+  /** Returns the cluster time for an entry that this leader appends now. It is never lower than any in the log. */
   stamp(now: Millis): Millis {
     if (this.#anchor === null) throw new Error('only a leader stamps entries');
     const elapsed = Math.max(0, Math.floor(now - this.#anchor.at));

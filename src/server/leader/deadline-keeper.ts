@@ -6,8 +6,8 @@
  *   check ─► nothing due, or the check was late: check again in 50 ms
  *         └► propose an entry ─► it is in the log ─► it is applied: check again at once
  *
- * A lease may be renewed before its end is applied, so the state machine checks again. An entry of an earlier term ends
- * nothing, so all of this is forgotten when leadership ends.
+ * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry has no
+ * effect outside the term that proposed it, so the entries in progress are forgotten when leadership ends.
  */
 import type { Operation } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -17,20 +17,20 @@ import type { LeaderView } from '../contract/leader-view.ts';
 
 export const LOOK_EVERY_MS = 50;
 /**
- * The most leases, and the most keys, that end in one entry. Each entry costs a commit, which takes long on a busy
- * disk: 20,000 leases with one key each need five. An entry is applied in steps of a few milliseconds a turn
- * (applier.ts). Writes that arrive meanwhile wait for this entry, but not for the next one (write-batches.ts). A lease
- * always ends as a whole, however many keys it has.
+ * The most leases, and the most keys, that expire in one entry. The limit is high because each entry costs a commit,
+ * which is slow on a busy disk: 20,000 leases with one key each need five entries. Such an entry is applied over
+ * several turns (applier.ts). A write that arrives meanwhile waits for one such entry at most (write-batches.ts). A
+ * lease always expires as a whole, however many keys it has.
  */
 const LEASES_AT_ONCE = 8_192;
 const SESSIONS_AT_ONCE = 256;
 /**
- * While there are leases, a stamp is written to the log at least this often. A new leader continues from the last
- * stamp, so the time since then prolongs every lease.
+ * While there are leases, the leader writes the cluster time to the log at least this often. A new leader continues
+ * from the last time in the log, so a failover prolongs every lease by the time since that entry.
  */
 export const MARK_EVERY_MS = 250;
 
-/** `placed` gets the index of the entry, or null if it was not added to the log. */
+/** Proposes an operation. The callback `placed` gets the index of its entry, or null if it was not added to the log. */
 export type Propose = (operation: Operation, placed: (index: LogIndex | null) => void) => void;
 
 /** Returns the operation that is due at this cluster time, or null. */
@@ -52,8 +52,8 @@ export class DeadlineKeeper {
   #term: Term | null = null;
   #lookAt: Millis = 0;
   /**
-   * This node was delayed, and renewals may wait unread in its sockets. So nothing ends before the next check. This
-   * applies once, as some machines are always late.
+   * True if expiry is postponed to the next check: this check ran late, so renewals may be waiting unread in the
+   * sockets. Never true twice in a row, because on some machines every check runs late.
    */
   #listens = false;
 
@@ -80,7 +80,9 @@ export class DeadlineKeeper {
     return this.#machine.leaseCount > 0 || this.#machine.sessionCount > 0;
   }
 
-  /** Called once in a turn, before its proposals go to the core. */
+  /**
+   * Proposes the expiry of leases and sessions that are due. Called once a turn, before proposals go to the Raft core.
+   */
   turn(now: Millis): void {
     const term = this.#view.isLeader ? this.#view.term : null;
     if (term !== this.#term) {
@@ -91,7 +93,8 @@ export class DeadlineKeeper {
     if (term === null) return;
     const { appliedIndex, isUnfinished } = this.#machine;
     if (isUnfinished) {
-      // While a long entry is applied over several turns, messages are read in between, so the node was not delayed.
+      // Postpone the check while a long entry is applied over several turns. It must not count as late, because the
+      // sockets are read between those turns.
       this.#lookAt = Math.max(this.#lookAt, now);
       return;
     }
@@ -108,7 +111,7 @@ export class DeadlineKeeper {
     }
   }
 
-  /** An entry that only writes a stamp. It renews no lease. */
+  /** Returns an empty lease renewal, which only writes the cluster time to the log, or null if none is due. */
   #mark(timeMs: Millis): Operation | null {
     const { leaseCount, clusterTimeMs } = this.#machine;
     if (leaseCount === 0 || timeMs < clusterTimeMs + MARK_EVERY_MS) return null;
@@ -120,11 +123,11 @@ function expiry(type: 'leaseExpire' | 'sessionExpire', ids: readonly bigint[], t
   return ids.length === 0 ? null : { type, ids, term };
 }
 
-/** One kind of deadline, with at most one entry in progress. */
+/** One recurring task of the leader, such as expiring leases. It has at most one log entry in progress. */
 class Errand {
   readonly #look: Look;
   #entry: LogIndex | 'proposed' | null = null;
-  /** Distinguishes results for entries of this term from those for an earlier one. */
+  /** Incremented by `forget`, so that the callback of a forgotten proposal is ignored. */
   #round = 0;
 
   constructor(look: Look) {

@@ -18,21 +18,21 @@ import type { HostClock } from '../contract/host.ts';
 import type { LeaderLoss } from '../contract/leader-view.ts';
 import type { Logger } from '../contract/logger.ts';
 
-/** Older records are deleted. */
+/** The number of failover records that are kept. Older ones are deleted. */
 export const FAILOVERS_KEPT = 100;
 const TIMEOUT_MS = 10_000;
 
 export interface FailoverFacts extends Pick<LeaderLoss, 'from' | 'fromTerm' | 'to' | 'term'> {
-  /** All times count from the last sign of the old leader. When the new leader missed it. */
+  /** When the new leader noticed the failure. Like the other times, in ms since it last heard from the old leader. */
   readonly noticedMs: Millis;
   readonly electedMs: Millis;
-  /** When the new leader could answer requests. */
+  /** Milliseconds from the last message of the old leader until the new leader could answer requests. */
   readonly servedMs: Millis;
 }
 
 export interface FailoverNode {
   readonly clock: HostClock;
-  /** Milliseconds since 1970. Without it there are no records, as in the simulator. */
+  /** Returns milliseconds since 1970. If undefined, as in the simulator, no failover records are written. */
   readonly wallNow: (() => number) | undefined;
   readonly log: Logger;
   machine(): Pick<StateMachine, 'isUnfinished' | 'query'> | undefined;
@@ -47,7 +47,10 @@ export class FailoverRecords {
     this.#node = node;
   }
 
-  /** Called at the end of a turn, so the request begins after it. A record that cannot be stored is not tried again. */
+  /**
+   * Writes the record of the failover that this node has just won, without retrying. The write starts from a timer,
+   * because this is called inside a turn of the loop.
+   */
   elected(loss: LeaderLoss, heardAt: Millis): void {
     const { clock, wallNow, log } = this.#node;
     if (wallNow === undefined) return;
@@ -91,7 +94,7 @@ type Request =
   | Omit<Extract<ClientMessage, { type: 'read' }>, 'id' | 'timeoutMs'>
   | Omit<Extract<ClientMessage, { type: 'write' }>, 'id' | 'timeoutMs'>;
 
-/** `date` is in milliseconds since 1970. */
+/** Returns the transaction that stores a failover record and deletes the oldest ones. `date` is in ms since 1970. */
 export function recordFailover(
   date: number,
   facts: FailoverFacts,

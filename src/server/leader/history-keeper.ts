@@ -13,17 +13,25 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 
-/** About 0.1 µs each, so a piece takes about as long as a request. */
+/**
+ * The most compacted history events that one turn frees. Each takes about 0.1 µs, so together about one request's time.
+ */
 export const EVENTS_PER_TURN = 1_000;
-/** A turn each millisecond frees a million events a second, more than a cluster can create. */
+/**
+ * The interval between turns while compacted history is being freed. This frees a million events a second, more than a
+ * cluster can create.
+ */
 const PIECE_EVERY_MS = 1;
-/** The interval at which the state machine records its revision. */
+/** How often the leader checks whether to compact. The state machine records its revision at the same interval. */
 const DECIDE_EVERY_MS = 10_000;
-/** The limit while a majority is short of disk space, because history still needs space for deleted keys. */
+/**
+ * How long history is kept while no majority has enough space. It is short, because deleted keys take up space until
+ * their history is compacted.
+ */
 const KEPT_WHEN_FULL_MS = 30_000;
 
 export interface HistoryTerms extends HistoryKept {
-  /** Writes that increase the amount of data are refused. */
+  /** Returns true while the cluster is short of space and refuses writes that increase the amount of data. */
   isFull(this: void): boolean;
 }
 
@@ -56,7 +64,8 @@ export class HistoryKeeper {
   }
 
   /**
-   * Called once in a turn, before its proposals go to the core. All watches have received the changes before `told`.
+   * Frees some compacted history, and proposes a `compact` if one is due. Changes from `told` on are kept, because
+   * watches still need them. Called once a turn, before proposals go to the Raft core.
    */
   turn(now: Millis, told: ChangePlace): void {
     const freed = this.#machine.cleanUp(EVENTS_PER_TURN, told);

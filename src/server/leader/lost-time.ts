@@ -2,8 +2,8 @@
  * Stops cluster time while the leader cannot commit anything, so that leases do not end then:
  *
  *   its process did not run       the loop is called much later than planned
- *   it has not heard a majority   for more than an election timeout, which a leader may tolerate if the network loses packets
- *                                 (raft/state/silences.ts)
+ *   it has not heard a majority   for more than an election timeout, which a leader may tolerate if the network
+ *                                 loses packets (raft/state/silences.ts)
  */
 import type { Raft } from '../../raft/raft.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -25,9 +25,9 @@ export class LostTime {
    * since.
    */
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
-  /** The time before this was already examined. */
+  /** Delays before this time have already been subtracted from cluster time. */
   #settledAt: Millis;
-  /** As of the last check, which is only made when it matters. */
+  /** When the leader last heard from a quorum. Cached, and refreshed only once it is older than an election timeout. */
   #quorumHeardAt: Millis;
 
   constructor({ raft, clock, electionTimeoutMaxMs, now }: LostTimeParts) {
@@ -38,7 +38,10 @@ export class LostTime {
     this.#quorumHeardAt = now;
   }
 
-  /** Called whenever the loop runs. */
+  /**
+   * Called whenever the loop runs. If the loop is an election timeout or more late, subtracts the delay from cluster
+   * time.
+   */
   called(now: Millis): void {
     const lateMs = now - this.#wakeAt;
     this.#wakeAt = now;
@@ -47,7 +50,10 @@ export class LostTime {
     this.#settledAt = now;
   }
 
-  /** Called once a turn, before any entry is stamped. */
+  /**
+   * Subtracts from cluster time the period in which the quorum has been silent beyond an election timeout. Called once
+   * a turn, before any entry gets its cluster time.
+   */
   turn(now: Millis): void {
     const since = this.#settledAt;
     this.#settledAt = now;
@@ -57,7 +63,7 @@ export class LostTime {
     if (countsUntil < now) this.#clock.lost(now - Math.max(since, countsUntil));
   }
 
-  /** Called at the end of a turn. Returns its argument. */
+  /** Records when the loop wants to run next, and returns that time. Called at the end of a turn. */
   wantedAt(wakeAt: Millis): Millis {
     this.#wakeAt = wakeAt;
     return wakeAt;

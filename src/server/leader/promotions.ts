@@ -1,9 +1,9 @@
 /**
- * Makes learners voters, or removes them, without a command:
+ * The leader promotes or removes learners automatically:
  *
- *   the learner has caught up                  it becomes a voter, and replaces the voter with the same name if there is one. It must not
- *                                              become one earlier: a majority that includes a node without the last hour of the log would
- *                                              have to wait until it has that hour (Raft dissertation, section 4.2.1)
+ *   the learner has caught up                  it becomes a voter, and replaces the voter with the same name if there
+ *                                              is one. If it were promoted earlier, commits might have to wait until
+ *                                              it has caught up (Raft dissertation, section 4.2.1)
  *   the voter with the same name is back       if its data is sound, the learner is removed
  */
 import type { Explain } from '../../raft/contract/explain.ts';
@@ -14,7 +14,7 @@ import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import { nameOf } from '../../wire/member-id.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 
-/** The learner must have everything that was committed this long ago. */
+/** How often learners are checked. A learner has caught up if it has all that was committed at the previous check. */
 const LOOK_EVERY_MS: Millis = 500;
 
 export class Promotions {
@@ -41,7 +41,7 @@ export class Promotions {
     this.#lookAt = this.#hasLearners ? now + LOOK_EVERY_MS : Number.POSITIVE_INFINITY;
   }
 
-  /** Called once a turn. */
+  /** Proposes the promotion or removal of a learner if one is due. Called once a turn. */
   turn(now: Millis): void {
     if (!this.#hasLearners || !this.#view.isLeader || now < this.#lookAt) return;
     this.#lookAt = now + LOOK_EVERY_MS;
@@ -64,7 +64,7 @@ interface Progress extends Pick<RaftStatus, 'membership'> {
   readonly peers: readonly Pick<PeerStatus, 'id' | 'match' | 'linkUp'>[];
 }
 
-/** Returns null if all learners stay as they are. */
+/** Returns the membership with one learner promoted or removed, or null if all learners stay as they are. */
 export function settled(
   { membership, peers }: Progress,
   committed: LogIndex,
