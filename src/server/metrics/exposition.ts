@@ -11,7 +11,7 @@ export interface Sample {
 }
 
 export interface Family {
-  /** Ends with the base unit, and with `_total` if it only increases. */
+  /** The metric's name. It ends with the base unit, such as `_seconds`, and with `_total` for a counter. */
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
@@ -41,7 +41,7 @@ function escaped(value: string): string {
   return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
 }
 
-/** In seconds, which the format requires for times. */
+/** Converts a histogram of milliseconds into Prometheus samples, which are in seconds. */
 export function histogramSamples(histogram: Histogram, labels: Labels = {}): readonly Sample[] {
   const { count, sumMs, cumulative } = histogram;
   const buckets = cumulative.map((value, at) => {

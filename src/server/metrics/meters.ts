@@ -11,18 +11,18 @@ export interface RequestChannel {
   publish(message: AnsweredRequest): void;
 }
 
-/** `code` is the error code of a request that failed. */
+/** The message published for each answered request: its duration, or its error code if it failed. */
 export type AnsweredRequest =
   | { readonly kind: 'read' | 'write'; readonly ms: Millis }
   | { readonly code: ErrorCode };
 
-/** The counters of a core. A core that starts from a received snapshot begins at 0. */
+/** The counters and histograms of one consensus core. They restart at 0 when a received snapshot replaces the core. */
 export class Meters {
   readonly writes = new Histogram();
   readonly reads = new Histogram();
-  /** From passing a batch to the log until it is durable. */
+  /** The duration of log writes, from passing a batch to the log store until it is durable. */
   readonly logWrites = new Histogram();
-  /** The same for the last minute. */
+  /** The durations of the most recent log writes, including the sync. */
   readonly syncs = new RecentTimes();
   /** How late the event loop ran its timers. */
   readonly wakes = new RecentTimes();
@@ -32,8 +32,8 @@ export class Meters {
   #leaderChanges = 0;
 
   /**
-   * `preciseNow` is a precise clock for measurements. Without it all stages take no time. `channel` gets each answered
-   * request while something subscribes to it.
+   * `preciseNow` is a high-resolution clock for timing the stages of the loop; without it their times stay 0. Each
+   * answered request is published on `channel` while that has subscribers.
    */
   constructor(preciseNow: () => Millis = () => 0, channel: RequestChannel | null = null) {
     this.#channel = channel;

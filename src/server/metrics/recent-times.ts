@@ -1,16 +1,16 @@
 import type { Millis } from '../../raft/contract/types.ts';
 
 /**
- * Enough samples that a single slow one does not change the median. If a disk becomes slow, the median shows it within
- * seconds, because there are still a few samples a second.
+ * The number of samples kept: enough that a single slow one does not change the median, and few enough that the median
+ * shows a slow disk within seconds.
  */
 const KEPT = 32;
-/** Older samples may come from another load. */
+/** Samples older than this are ignored, because the load may have changed since. */
 const RECENT_MS = 60_000;
 
 export interface RecentStatus {
   readonly count: number;
-  /** 0 if there are none. */
+  /** The median of the recent durations; 0 if there are no samples. */
   readonly medianMs: Millis;
   readonly slowestMs: Millis;
 }

@@ -1,8 +1,8 @@
 import type { Millis } from '../../raft/contract/types.ts';
 
 /**
- * The stages of work in a node's event loop. Reading frames and the work of Node.js itself are the rest of the busy
- * time.
+ * The stages of work in a node's event loop that are timed. Reading frames and the work of Node.js itself belong to no
+ * stage.
  */
 export const STAGES = ['step', 'persist', 'apply', 'send', 'snapshot'] as const;
 export type Stage = (typeof STAGES)[number];
@@ -19,7 +19,7 @@ export class StageClock {
     this.#now = now;
   }
 
-  /** Begins a stage. Returns the one before, to which the caller must return at the end. */
+  /** Begins a stage, and returns the previous stage. The caller must pass that to `enter` when its work is done. */
   enter(stage: Stage | null): Stage | null {
     const now = this.#now();
     const before = this.#stage;
