@@ -2,11 +2,11 @@
  * Limits the size of the answers to reads in each turn. A thousand reads of 1 MiB each are a gigabyte, and would block
  * the loop until all of it was read and sent. So each turn answers only a part of them.
  *
- *   a client that takes its answers     gets a limited amount in each turn, in rotation with the others
- *   a client that does not              its reads wait until it has taken what was sent, or time out
+ *   a client that reads its answers     gets a limited amount in each turn, in rotation with the others
+ *   a client that does not              its reads wait until it has read what was sent, or time out
  *   other clients of its caller         their reads wait while the caller uses too much memory (client-memory.ts)
  *
- * Reads that need no leader are answered between two turns, which counts as a turn of its own.
+ * Reads that need no leader are answered as they arrive, between two turns, and are limited in the same way.
  *
  * Only requests wait here. An answer is created from the state when there is room for it.
  */
@@ -18,19 +18,19 @@ import { TurnBytes } from './turn-bytes.ts';
 import type { WaitingList } from '../contract/waiting-list.ts';
 
 const MIB = 1024 * 1024;
-/** Smaller answers are not counted, because a client has at most 1 MiB of them in flight. */
+/** Answers below this size do not count towards the limits, because a client has at most 1 MiB of them in flight. */
 const COUNTED_BYTES = 1024;
 
 export class AnswerRoom {
   readonly #turn = new TurnBytes({ all: 8 * MIB, each: MIB });
-  /** Clients that had no waiting reads before. */
+  /** The waiting reads of clients that have not been served since they began to wait. */
   readonly #newcomers: ReadLines;
-  /** Clients of which some reads were already answered. */
+  /** The waiting reads of clients that have been served at least once since they began to wait. */
   readonly #others: ReadLines;
-  /** Clients that take less than they are sent. */
+  /** The waiting reads of slow clients, whose connections do not drain the answers already sent (backpressure). */
   readonly #slow = new Map<ConnectionId, WaitingList<ReadRequest>>();
   readonly #memory: AnswerMemory;
-  /** No waiting read can be answered before `lookAgain`. */
+  /** True if all waiting reads are blocked by the memory limit for answers. `lookAgain` resets it. */
   #isHeldBack = false;
 
   constructor(memory: AnswerMemory, weights?: CallerWeights) {
@@ -39,7 +39,7 @@ export class AnswerRoom {
     this.#memory = memory;
   }
 
-  /** Whether a read can be answered in the next turn. */
+  /** Whether a waiting read could be answered, so that the loop should run another turn. */
   get isWanted(): boolean {
     return !this.#isHeldBack && this.#isWaitedFor;
   }
@@ -52,7 +52,7 @@ export class AnswerRoom {
     return this.#turn.allows(client.connection) && !this.waitsFor(client);
   }
 
-  /** Clients have taken some of their answers. */
+  /** Called when clients have read buffered answers, so that reads blocked by the memory limit are tried again. */
   lookAgain(): void {
     this.#isHeldBack = false;
   }
@@ -64,12 +64,12 @@ export class AnswerRoom {
     else line.push(request);
   }
 
-  /** Begins a new turn of the loop. Calls `answer` for the reads that have room. */
+  /** Resets the byte limits for a new turn, and calls `answer` for the waiting reads that fit within them. */
   turn(answer: (request: ReadRequest) => void): void {
     this.#turn.begin();
     if (!this.#isWaitedFor) return;
     const serves = (lines: ReadLines): boolean => this.#serveFirst(lines, answer);
-    // Alternates between the two groups, so that neither can block the other.
+    // Alternate between new and already served clients, so that neither group can starve the other.
     while ([this.#newcomers, this.#others].filter(serves).length > 0);
     this.#isHeldBack = [this.#newcomers, this.#others].every((lines) => this.#firstOf(lines) === null);
   }
@@ -79,8 +79,8 @@ export class AnswerRoom {
   }
 
   /**
-   * Returns false when the turn has no room left or every client of the group was served. A client with remaining reads
-   * goes to the end of the queue.
+   * Answers the reads of the first client in `lines`; a client with reads left over goes to the end of the queue.
+   * Returns false if no client can be served or the turn's byte limit is reached.
    */
   #serveFirst(lines: ReadLines, answer: (request: ReadRequest) => void): boolean {
     const first = this.#firstOf(lines);
@@ -101,7 +101,7 @@ export class AnswerRoom {
     this.#memory.willSend(bytes);
   }
 
-  /** Whether the connection's reads wait because of the client itself, or of other clients of its caller. */
+  /** Whether this client's reads must wait because its connection is slow or its caller has too many unread answers. */
   waitsFor({ connection, caller }: Sender): boolean {
     return this.#slow.has(connection) || !this.#memory.hasRoomFor(caller);
   }
@@ -112,7 +112,7 @@ export class AnswerRoom {
     else if (line.length > 0) this.#others.add(client, line);
   }
 
-  /** Returns the reads that were waiting. */
+  /** Removes the client from all queues, and returns its waiting reads. */
   forget(client: Sender): WaitingList<ReadRequest> | undefined {
     const slow = this.#slow.get(client.connection);
     this.#slow.delete(client.connection);

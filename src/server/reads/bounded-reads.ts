@@ -4,10 +4,10 @@
  *   ask the leader ──────► it answers: index i ────► applied ≥ i ────► answer the read
  *   └─────────────────── age ──────────────────────────────────────────┘
  *
- * Index i covers everything that was acknowledged when the request to the leader left. So the age counts from then, not
- * from the arrival of the leader's answer, which may have taken long. Every linearizable read of this node provides
- * such a proof too. An additional request to the leader is sent only while bounded reads arrive: if the proof is too
- * old for a read, and already when half of a read's bound has passed.
+ * Index i covers every write that was acknowledged when the request to the leader was sent. So the age counts from
+ * then, not from the arrival of the answer, which may have taken long. Such an answer is called a proof, and every
+ * linearizable read on this node provides one too. Extra requests to the leader are sent only while bounded reads
+ * arrive: when the last request is older than half of a read's maximum age, or a waiting read needs a newer proof.
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { ReadRequest } from '../contract/requests.ts';
@@ -18,7 +18,7 @@ const LATE_MS: Millis = 10;
 export interface BoundedPorts {
   answer(request: ReadRequest, ageMs: Millis): void;
   tooStale(request: ReadRequest, ageMs: Millis | null): void;
-  /** Returns until when an answer of the leader can be expected. */
+  /** Returns the time after which the leader counts as unreachable, so that waiting reads are refused. */
   hopeUntil(): Millis;
 }
 
@@ -30,21 +30,23 @@ interface Proof {
 interface Waiting {
   readonly request: ReadRequest;
   readonly boundMs: Millis;
-  /** After this time no new request to the leader can prove enough. */
+  /**
+   * When the read is refused as too stale: after waiting for its maximum age, or at its deadline if that is earlier.
+   */
   readonly until: Millis;
 }
 
 export class BoundedReads {
   readonly #ports: BoundedPorts;
   #provenAt: Millis | null = null;
-  /** Proofs whose index is not applied yet: the next one to be reached, and the newest. */
+  /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
   #ahead: readonly Proof[] = [];
   #waiting: Waiting[] = [];
   /** When the first of the waiting reads arrived; meaningless if there are none. */
   #waitingSince: Millis = 0;
-  /** This node was delayed. Before it refuses a read, it processes the messages that arrived meanwhile. */
+  /** True if refusals are postponed by one turn: this turn ran late, so the leader's answer may be waiting unread. */
   #listens = false;
-  /** When the last request to the leader was sent, unless that can no longer be answered. */
+  /** When the last read index request was sent; -Infinity if it will never be answered. */
   #askedAt = Number.NEGATIVE_INFINITY;
   #wantsProof = false;
 
@@ -52,7 +54,7 @@ export class BoundedReads {
     this.#ports = ports;
   }
 
-  /** Whether a request to the leader would help. */
+  /** Whether bounded reads need a new read index from the leader to prove that the state is recent. */
   get wantsProof(): boolean {
     return this.#wantsProof;
   }
@@ -119,7 +121,7 @@ export class BoundedReads {
     }
   }
 
-  /** Clocks are read in whole milliseconds, so the true age may be 1 ms more. */
+  /** Returns the maximum age of the state, or null if unknown. Adds 1 ms, because the clock has whole milliseconds. */
   #ageMs(now: Millis): Millis | null {
     return this.#provenAt === null ? null : now - this.#provenAt + 1;
   }

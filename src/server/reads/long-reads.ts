@@ -4,7 +4,7 @@
  * so that the answer shows a single state. Linearizable reads that need these entries wait too.
  *
  *   reads      ▓▓▓▓ a ▓▓▓▓            ▓▓ b ▓▓
- *   entries    wait       ▓▓▓▓▓▓▓▓▓▓          ▓▓▓▓▓     applied for as long as the read took, if there are so many
+ *   entries    wait       ▓▓▓▓▓▓▓▓▓▓          ▓▓▓▓▓     a backlog is applied for as long as the last read took
  */
 import type { CallerWeights } from '../../kv/contract/caller.ts';
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
@@ -13,22 +13,27 @@ import { ReadLines } from './read-lines.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 
 /**
- * If more than this waits, or the read takes longer than `HELD_MS_MAX`, the read is interrupted and begins again after
- * the entries.
+ * If more bytes of committed entries than this wait for a long read, the read is aborted. It restarts after the entries
+ * have been applied.
  */
 const ENTRIES_BYTES_MAX = 16 * 1024 * 1024;
-/** Comparing a million keys takes about two seconds, and writes time out after five by default. */
+/**
+ * The longest time that a long read may keep entries from being applied. Comparing a million keys takes about two
+ * seconds, and writes time out after five by default.
+ */
 const HELD_MS_MAX: Millis = 4_000;
-/** Most transactions that only read need no more steps. */
+/**
+ * A read that finishes within this many steps is answered at once, without queueing. Most read-only transactions do.
+ */
 const FEW_STEPS = 64;
-/** The cost that an unfinished attempt counts for, because its first step may be a whole page. */
+/** The steps charged when a read is tried at once and does not finish. Its first step may have read a whole page. */
 const VAIN_STEPS = 256;
-/** Creating and sending this many bytes of an answer takes as long as a step. */
+/** Converts the size of an answer into steps of work: encoding and sending this many bytes takes about 2 µs. */
 const BYTES_PER_STEP = 512;
 
 /** The entries that wait to be applied. */
 export interface EntriesWaiting {
-  /** There are waiting entries, even if they are empty. */
+  /** True if committed entries wait to be applied, even if they have no payload and `waitingBytes` is 0. */
   readonly isBehind: boolean;
   readonly waitingBytes: number;
 }
@@ -36,7 +41,7 @@ export interface EntriesWaiting {
 export interface LongRead {
   readonly request: ReadRequest;
   readonly work: Iterator<unknown, AnyQueryResult>;
-  /** Returns the size of the answer in bytes. */
+  /** Sends the result to the client, and returns the size of the answer in bytes. */
   readonly answer: (result: AnyQueryResult) => number;
 }
 
@@ -45,32 +50,32 @@ export class LongReads {
   readonly #waiting: ReadLines;
   #current: LongRead | null = null;
   #begunAt: Millis = 0;
-  /** Since when entries have been waiting for the read; null if there are none. */
+  /** Since when the current read has kept committed entries from being applied; null if no entries wait for it. */
   #holdsUpSince: Millis | null = null;
-  /** Until this time entries have priority. */
+  /** Until this time no long read begins while committed entries wait to be applied. */
   #restsUntil: Millis = 0;
   #isOpen = false;
   /** The steps that are left in this turn for short reads. */
   #aheadSteps: number;
 
-  /** The budget of a turn, in steps of about 2 µs. */
+  /** `stepsPerTurn` is the work that long reads may do in one turn, in steps of about 2 µs. */
   constructor(stepsPerTurn: number, weights?: CallerWeights) {
     this.#waiting = new ReadLines(weights);
     this.#stepsPerTurn = stepsPerTurn;
     this.#aheadSteps = stepsPerTurn;
   }
 
-  /** A read is in progress, so nothing may be applied. */
+  /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
   get holdsState(): boolean {
     return this.#current !== null;
   }
 
-  /** A read needs the next turn. */
+  /** Whether a long read is running or queued, so that the loop should run another turn. */
   get isWanted(): boolean {
     return this.#current !== null || !this.#waiting.isEmpty;
   }
 
-  /** A new long read may begin. */
+  /** True while a queued read is being resubmitted. The read passed to `take` then becomes the current long read. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
@@ -88,7 +93,9 @@ export class LongReads {
     if (steps === null) this.#waiting.push(read.request);
   }
 
-  /** `ask` submits a waiting read again, unless it must wait for something else. */
+  /**
+   * Advances long reads by one turn's budget. `ask` resubmits a queued read, which normally comes back through `take`.
+   */
   turn(now: Millis, entries: EntriesWaiting, ask: (request: ReadRequest) => void): void {
     if (this.#current === null || !entries.isBehind) this.#holdsUpSince = null;
     else this.#holdsUpSince ??= now;
@@ -139,8 +146,8 @@ export class LongReads {
 }
 
 /**
- * Returns the number of steps, including the answer. Returns null if the read is not complete, or its client no longer
- * waits.
+ * Runs a read for at most `stepsMax` steps, and answers it if it finishes. Returns the steps used, including those for
+ * the answer, or null if the read is unfinished or its client no longer waits.
  */
 function advance({ request, work, answer }: LongRead, stepsMax: number): number | null {
   for (let steps = 1; steps <= stepsMax && !request.settled; steps += 1) {

@@ -24,7 +24,7 @@ import { isSessionQuery } from '../../kv/contract/query-kinds.ts';
 export interface OfferedRequest {
   readonly session: bigint;
   readonly sequence: number;
-  /** The encoding of the client. */
+  /** The operation, as the client encoded it. */
   readonly operation: Bytes;
 }
 
@@ -36,18 +36,18 @@ export interface Refusal {
   readonly missing?: Need | null;
 }
 
-/** Each renewed lease or session costs the state machine about as much as a write. */
+/** The most leases or sessions that one request may renew. Each costs the state machine about as much as a write. */
 const RENEWED_MAX = 1_024;
 
 /**
- * A fence applies to every caller. A prefix of one byte would cover a 256th of all possible keys, and 256 of them all
- * keys. A namespace has a separator after its name (`k/`).
+ * The shortest prefix that may be fenced. A fence restricts every caller, and 256 one-byte prefixes would cover all
+ * keys. The shortest namespace, such as `k/`, has two bytes.
  */
 const FENCED_BYTES_MIN = 2;
 
 /**
  * Returns why the request is refused, or null if it is valid. Every request is checked here before it enters the log.
- * `rights`: of the caller; null if it may do everything, and if another node has checked the request.
+ * `rights` are the caller's rights; null if the caller may do everything or another node has already checked them.
  */
 export function checkRequest(
   request: OfferedRequest,
@@ -101,7 +101,7 @@ function checkOperation(operation: Operation): Refusal | null {
 function checkFencedPrefix(prefix: string): Refusal | null {
   if (prefix.length < FENCED_BYTES_MIN)
     return invalid(`a fenced prefix has at least ${FENCED_BYTES_MIN} bytes, since it binds every caller`);
-  // Nodes write their records without a token.
+  // Prefixes that overlap the nodes' own records cannot be fenced, because nodes write them without a fencing token.
   const records = NODE_RECORDS.find((each) => each.startsWith(prefix) || prefix.startsWith(each));
   return records === undefined ? null : invalid(`nodes keep records under ${records}; fence another prefix`);
 }
@@ -110,7 +110,7 @@ function invalid(message: string): Refusal {
   return { code: 'INVALID_ARGUMENT', message };
 }
 
-/** Returns why a query is refused, or null if it is valid. `rights`: as for requests. */
+/** Returns why a query is refused, or null if it is valid. `rights` is null if the caller may read everything. */
 export function checkQuery(
   query: AnyQuery,
   limits: NodeLimits,
@@ -151,7 +151,7 @@ function checkStep(step: ReadStep, limits: NodeLimits): Refusal | null {
   return read.type === 'get' ? checkKeys(read.keys, limits) : checkRange(read.range, limits);
 }
 
-/** The ends of a range have the same limit as keys, and may be empty. */
+/** Checks the bounds of a range. They have the same size limit as keys, but may be empty. */
 export function checkRange({ start, end }: KeyRange, limits: NodeLimits): Refusal | null {
   return checkKeys(end === null ? [start] : [start, end].filter(({ length }) => length > 0), limits);
 }

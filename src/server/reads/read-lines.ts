@@ -1,4 +1,6 @@
-/** Waiting reads, with a queue for each connection, which is served in the turns of its caller. */
+/**
+ * Waiting reads, in one queue for each connection. Callers are served round-robin, and so are a caller's connections.
+ */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import { CallerTurns } from '../contract/caller-turns.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
@@ -23,7 +25,7 @@ export class ReadLines {
     return this.firstOf(() => true);
   }
 
-  /** The same, but only for callers that may be answered now. */
+  /** Returns the next connection to serve among the callers that `mayBeAnswered` accepts, or null. */
   firstOf(mayBeAnswered: (caller: Caller) => boolean): Sender | null {
     const first = this.#turns.firstOf(mayBeAnswered);
     return first === null ? null : { caller: first.caller, connection: first.key };
@@ -33,12 +35,12 @@ export class ReadLines {
     return this.#turns.find(caller, connection);
   }
 
-  /** Removes and returns the queue of a connection, as a turn of its caller. */
+  /** Removes and returns the queue of a connection. This uses up one of its caller's turns in the round-robin. */
   take({ caller, connection }: Sender): Line | undefined {
     return this.#turns.take(caller, connection);
   }
 
-  /** Adds a queue after the others of its caller. */
+  /** Adds the queue of a connection behind the other connections of the same caller. */
   add({ caller, connection }: Sender, line: Line): void {
     this.#turns.add(caller, connection, line);
   }

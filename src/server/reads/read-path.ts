@@ -39,7 +39,7 @@ interface OpenQuestion {
   readonly requests: readonly ReadRequest[];
 }
 
-/** A node hears its leader at each heartbeat. After this many missing ones, an answer is not expected soon. */
+/** After this many heartbeat intervals without a message from the leader, bounded reads stop waiting for its answer. */
 const HOPE_HEARTBEATS = 2;
 
 interface ReadPathParts {
@@ -65,7 +65,10 @@ export class ReadPath {
   #question: OpenQuestion | null = null;
   /** Reads with a read index that is not applied yet. */
   #confirmed: { readonly index: LogIndex; readonly requests: readonly ReadRequest[] }[] = [];
-  /** When to remove reads that have timed out. A node that is far behind applies nothing for a long time. */
+  /**
+   * When `#confirmed` reaches this length, reads that have timed out are removed from it. Otherwise it would keep
+   * growing on a node that is far behind and applies nothing.
+   */
   #lookThroughAt = LOOK_THROUGH_MIN;
   readonly #asked = new PassingMap<Asker>();
   #nextRef: Ref = 1;
@@ -97,7 +100,7 @@ export class ReadPath {
     return this.#state.room;
   }
 
-  /** A long read is in progress, so nothing may be applied. */
+  /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
   get holdsState(): boolean {
     return this.#state.holdsState;
   }
@@ -109,7 +112,7 @@ export class ReadPath {
     return Math.min(askAt, this.#bounded.wakeAt);
   }
 
-  /** The number of open requests: to the core, to the leader, and for entries to be applied. */
+  /** The number of read batches that wait for the Raft core, for the leader, or for their read index to be applied. */
   get unanswered(): number {
     return this.#asked.size + this.#confirmed.length + (this.#question === null ? 0 : 1);
   }
@@ -118,7 +121,10 @@ export class ReadPath {
     return this.#fresh.length > 0 || this.#bounded.wantsProof;
   }
 
-  /** `now` must be read after the request has arrived. What was true then is valid for the read. */
+  /**
+   * Accepts a read. `now` must be taken after the request has arrived, because a bounded read's age is measured at
+   * `now`.
+   */
   admit(request: ReadRequest, now: Millis): void {
     const { level } = request;
     if (typeof level !== 'string') return this.#bounded.admit(request, level.maxStalenessMs, now);
@@ -127,19 +133,22 @@ export class ReadPath {
   }
 
   /**
-   * Whether the read waits because of its client: the client does not take its answers, or asks for a future revision.
+   * Whether the client itself is why the read waits: it does not read its answers, or it asked for a future revision.
    */
   isOwnFault(request: ReadRequest): boolean {
     return this.room.waitsFor(request) || request.minRevision > this.#machine.revision;
   }
 
-  /** Another node asks for a read index for its clients. */
+  /** Handles a follower's request for a read index. */
   askedByPeer(peer: MemberId, batch: number, now: Millis): void {
     if (!this.#view.isLeader) return this.#ports.toPeer(peer, { type: 'readIndexReply', batch, index: null });
     this.#ask({ type: 'peer', peer, link: this.#view.linkTo(peer), batch, askedAt: now }, now);
   }
 
-  /** Call this before deadlines are checked, because a bounded read that times out has its own error. */
+  /**
+   * Serves waiting reads. Call this before request deadlines are checked, so that a bounded read fails as too stale and
+   * not with a general timeout.
+   */
   turn(now: Millis): void {
     this.#bounded.turn(now);
     this.#state.turn(now);
@@ -152,7 +161,7 @@ export class ReadPath {
 
   flush(now: Millis): void {
     if (now < this.#notBefore) return;
-    // The wait is over. If these reads wait for something else, that wakes the loop.
+    // The retry delay is over. Clear it so that `wakeAt` does not stay in the past while the reads wait for a leader.
     this.#notBefore = 0;
     if (!this.#hasToAsk) return;
     const isWanted = this.#bounded.wantsProof;
@@ -183,7 +192,7 @@ export class ReadPath {
     this.#raft.step({ type: 'read', ref }, now);
   }
 
-  /** The core's answer to a request for a read index. */
+  /** Handles the Raft core's answer to a request for a read index. */
   barrierSettled(settled: Extract<Settled, { type: 'readable' | 'unreadable' }>, now: Millis): void {
     const asker = this.#asked.get(settled.ref);
     if (asker === undefined) throw new Error(`the core settled read ${settled.ref}, which nobody asked for`);
@@ -198,7 +207,7 @@ export class ReadPath {
     }
   }
 
-  /** The leader's answer to a request of this node. */
+  /** Handles the leader's answer to this node's request for a read index. `index` is null if the leader refused. */
   questionAnswered(peer: MemberId, batch: number, index: LogIndex | null, now: Millis): void {
     const question = this.#question;
     if (question === null || question.peer !== peer || question.batch !== batch) return;
@@ -241,7 +250,10 @@ export class ReadPath {
     return this.#raft.status().leaderHeardAt + HOPE_HEARTBEATS * this.#heartbeatMs;
   }
 
-  /** The leader has changed or disconnected, so an open request may never be answered. It is sent again. */
+  /**
+   * Requeues the reads of the open read index request. Called when the leader has changed or disconnected, because the
+   * request may never be answered.
+   */
   reask(): void {
     if (this.#question !== null) {
       for (const request of this.#question.requests) this.#fresh.push(request);
@@ -255,7 +267,7 @@ export class ReadPath {
     if (this.#question?.peer === peer) this.reask();
   }
 
-  /** New entries are applied, so waiting reads may be answered. */
+  /** Answers the reads that were waiting for the entries that have just been applied. */
   applied(now: Millis): void {
     const { appliedIndex: applied } = this.#machine;
     this.#bounded.applied(applied, now);
@@ -267,13 +279,15 @@ export class ReadPath {
     this.#state.applied(now);
   }
 
-  /** The state has become older while the read waited, so its age must be checked again. */
+  /**
+   * Answers a read that had to wait. A bounded read is admitted again, because the state may be too old for it by now.
+   */
   #answerLate(request: ReadRequest, now: Millis): void {
     if (typeof request.level !== 'string') this.admit(request, now);
     else this.#answer(request, request.level === 'local' ? UNKNOWN_AGE : 0);
   }
 
-  /** There has been no leader for too long, so every read that needs one is refused. */
+  /** Refuses the reads that wait for a read index. Called when there has been no leader for too long. */
   noQuorum(refuse: (request: ReadRequest) => void): void {
     this.reask();
     for (const request of this.#fresh.takeAll()) refuse(request);

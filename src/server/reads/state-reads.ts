@@ -15,11 +15,11 @@ import { WaitingList } from '../contract/waiting-list.ts';
 
 export type ReadMachine = Pick<StateMachine, 'revision' | 'appliedIndex' | 'isUnfinished'>;
 
-/** `ageMs` is the maximum age of the state; -1 if it is unknown. */
+/** Computes and sends the answers to reads. `ageMs` is the maximum age of the state; -1 if it is unknown. */
 export interface ReadAnswers {
-  /** Returns the answer, or the steps to it. They show the state at the first step. */
+  /** Returns the result, or for a long read an iterator that computes it in steps, from the state at the first step. */
   ask(request: ReadRequest, level: ReadLevel, ageMs: Millis): Steps<AnyQueryResult>;
-  /** Returns the size of the answer in bytes. */
+  /** Sends the result to the client, and returns the size of the answer in bytes. */
   answer(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): number;
   tooStale(request: ReadRequest, ageMs: Millis | null): void;
 }
@@ -37,7 +37,9 @@ export class StateReads {
   readonly #long: LongReads;
   readonly #machine: ReadMachine;
   readonly #answers: ReadAnswers;
-  /** Checks again whether the state is recent enough, because it has become older while the read waited. */
+  /**
+   * Resubmits a read that had to wait. The state has aged meanwhile, so the bound of a bounded read is checked again.
+   */
   readonly #askAgain: (request: ReadRequest, now: Millis) => void;
   /** Reads of a revision that is not applied yet. */
   readonly #behind = new WaitingList<ReadRequest>();
@@ -50,12 +52,12 @@ export class StateReads {
     this.#askAgain = askAgain;
   }
 
-  /** A read needs the next turn. */
+  /** Whether a waiting read can make progress, so that the loop should run another turn. */
   get isWanted(): boolean {
     return this.room.isWanted || this.#long.isWanted;
   }
 
-  /** A long read is in progress, so nothing may be applied. */
+  /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
   get holdsState(): boolean {
     return this.#long.holdsState;
   }
@@ -70,7 +72,10 @@ export class StateReads {
     else answer(work);
   }
 
-  /** Long reads have their own part of the turn. */
+  /**
+   * Whether the read may be answered now. A queued long read is exempt from the turn's byte limit: it has its own
+   * budget.
+   */
   #hasRoom(request: ReadRequest): boolean {
     return this.#long.isOpen ? !this.room.waitsFor(request) : this.room.has(request);
   }
@@ -86,7 +91,7 @@ export class StateReads {
     this.#long.turn(now, entries, (request) => this.#askAgain(request, now));
   }
 
-  /** New entries are applied. */
+  /** Resubmits the reads whose `minRevision` has been reached. Called after entries were applied. */
   applied(now: Millis): void {
     if (this.#behind.length === 0) return;
     const { revision } = this.#machine;

@@ -1,6 +1,8 @@
 import type { ConnectionId } from '../contract/loop-io.ts';
 
-/** In bytes. The last message may exceed them. */
+/**
+ * The most bytes to send in one turn, to `all` connections together and to `each`. The last message may exceed them.
+ */
 export interface TurnLimits {
   readonly all: number;
   readonly each: number;
@@ -29,12 +31,12 @@ export class TurnBytes {
     this.#each.set(connection, (this.#each.get(connection) ?? 0) + bytes);
   }
 
-  /** Whether this connection may get more in this turn, by its own limit. */
+  /** Whether this connection is still below the per-connection byte limit of this turn. Ignores the total limit. */
   allowsOf(connection: ConnectionId): boolean {
     return (this.#each.get(connection) ?? 0) < this.#limits.each;
   }
 
-  /** Whether it may get more by both limits. */
+  /** Whether both this connection and all connections together are still below their byte limits for this turn. */
   allows(connection: ConnectionId): boolean {
     return this.#all < this.#limits.all && this.allowsOf(connection);
   }
