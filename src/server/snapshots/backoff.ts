@@ -3,7 +3,10 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { HostClock } from '../contract/host.ts';
 
 const PAUSE_MS_MIN = 5_000;
-/** A permanent cause needs an operator. Until then the repetitions should not keep the disk and the network busy. */
+/**
+ * The longest pause between retries. A permanent failure needs an operator, and until then retries should not keep the
+ * disk and the network busy.
+ */
 const PAUSE_MS_MAX = 5 * 60_000;
 
 export class Backoff {
@@ -19,7 +22,9 @@ export class Backoff {
     return this.#clock.now() >= this.#until;
   }
 
-  /** Returns a text for the log that says when the next attempt follows. */
+  /**
+   * Records a failure and starts the next pause. Returns a text for the log that says when the next attempt follows.
+   */
   failed(): string {
     const pauseMs = this.#pauseMs;
     this.#until = this.#clock.now() + pauseMs;

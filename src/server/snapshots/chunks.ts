@@ -8,8 +8,8 @@ import { StateRowReader } from '../../wire/state-codec.ts';
 import { StateRowWriter } from '../../wire/state-writer.ts';
 
 /**
- * Each chunk has `chunkBytes` bytes, the last one fewer. It is valid until the next step. null means that a step is
- * done and no chunk is complete yet, so that other work can continue.
+ * Encodes the rows of a state into chunks of `chunkBytes` bytes; the last may be shorter. A chunk is valid only until
+ * the iterator is advanced. Yields null after each page, so that the caller can pause for other work.
  */
 export function* chunksOf(
   pages: Iterable<readonly StateRow[]>,
@@ -37,14 +37,14 @@ export class StateFromChunks {
     this.#restorer = new StateRestorer(sessionLimits, newMemory());
   }
 
-  /** Throws CORRUPT. */
+  /** Adds the rows of the next chunk to the state. Throws CORRUPT if they are invalid. */
   add(chunk: Uint8Array): void {
     this.#believing(() => {
       for (const row of this.#reader.push(chunk)) this.#restorer.add(row);
     });
   }
 
-  /** Throws CORRUPT unless the result is exactly the state that the snapshot was made from. */
+  /** Returns the restored state machine. Throws CORRUPT unless its index and digest match the snapshot's manifest. */
   finish(): StateMachine {
     const { last, digest } = this.#manifest;
     const machine = this.#believing(() => (this.#reader.isDone ? this.#restorer.finish() : null));
@@ -53,14 +53,14 @@ export class StateFromChunks {
     throw this.#refusal();
   }
 
-  /** Call this if the state is not needed any more. */
+  /** Releases the partly restored state. Call this if it is not needed any more. */
   abandon(): void {
     this.#restorer.abandon();
   }
 
   /**
-   * Rows that contradict each other violate an invariant of the state machine. Here the cause is damaged data, not a
-   * bug.
+   * Runs `work`, and turns unexpected errors into CORRUPT. During a restore, a broken invariant of the state machine
+   * means damaged data, not a bug.
    */
   #believing<T>(work: () => T): T {
     try {

@@ -1,12 +1,12 @@
 /**
  * Fetches a snapshot from the leader if this node lacks entries that the leader has compacted:
  *
- *   snapshotWanted ─► snapshot (its manifest) ─► partWanted, part, … ─► state complete, digest right, manifest durable ─► installed
+ *   snapshotWanted ─► snapshot (its manifest) ─► partWanted, part, … ─► digest right, manifest durable ─► installed
  *
  * The state is created while the chunks arrive, so a snapshot is installed only if its content is right. After an
  * interruption the fetch continues where it stopped, with any node that has a snapshot of the same entry. All nodes
- * make theirs at the same entries with the same bytes, and each chunk is checked. A failed fetch is repeated after
- * increasing pauses.
+ * make their snapshots at the same entries and with the same bytes, and each chunk is checked. A failed fetch is
+ * repeated after increasing pauses.
  */
 import type { StateMachine } from '../../kv/index.ts';
 import type { Explain } from '../../raft/contract/explain.ts';
@@ -26,11 +26,13 @@ import { PartsUnderWay } from './parts.ts';
 import type { Restored } from './restore.ts';
 import type { StateOptions } from './chunks.ts';
 
-/** How long a report that this node lacks entries is valid. It is repeated with every heartbeat. */
+/**
+ * How long `isBehind` stays true after a call of `lacks`. While entries are missing, each heartbeat causes such a call.
+ */
 const TOLD_MS = 1_000;
 /**
- * If nothing arrives for this long, the snapshot is requested again. It is longer than the pauses of a sender that
- * limits its speed.
+ * If nothing arrives for this long, the snapshot is requested again. This timeout is longer than the pauses of a
+ * rate-limited sender.
  */
 const ANEW_MS = 5_000;
 
@@ -41,13 +43,13 @@ export interface FetcherOptions {
   readonly clock: HostClock;
   readonly clusterId: string;
   readonly state: StateOptions;
-  /** Returns how much disk space a snapshot may use now. */
+  /** Returns how many bytes of disk space a fetched snapshot may use now. */
   readonly roomBytes: () => number;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
   readonly noRoom: () => void;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
-  /** `there` is the number of bytes that an earlier attempt has left. */
+  /** Called when a transfer begins. `there` is the number of bytes already on disk from an earlier attempt. */
   readonly fetching: (manifest: SnapshotManifest, there: number) => void;
   readonly installed: (restored: Restored) => void;
   readonly warn: (message: string) => void;
@@ -63,7 +65,7 @@ type Phase =
   | { readonly type: 'installing'; readonly manifest: SnapshotManifest }
   | { readonly type: 'halted' };
 
-/** The chunks of an earlier attempt are being checked. */
+/** The phase of a fetch in which the chunks that an earlier attempt left on disk are checked and loaded. */
 interface Opening {
   readonly type: 'opening';
   readonly from: MemberId;
@@ -92,8 +94,8 @@ export class SnapshotFetcher {
   #heardAt: Millis = 0;
   #toldAt: Millis = Number.NEGATIVE_INFINITY;
   /**
-   * The last snapshot that was damaged. It is not reported as begun, because the sender would then offer it again
-   * instead of the next one.
+   * The id of the last fetched snapshot that was damaged. This node does not ask to resume it, because the sender would
+   * then offer that snapshot again instead of a newer one.
    */
   #bad: string | null = null;
 
@@ -107,14 +109,14 @@ export class SnapshotFetcher {
     return this.#options.clock.now() - this.#toldAt < TOLD_MS;
   }
 
-  /** A snapshot is being received, not only requested. */
+  /** True once a peer has offered a snapshot and this node is receiving or installing it. */
   get hasBegun(): boolean {
     return ['opening', 'receiving', 'installing'].includes(this.#phase.type);
   }
 
   /**
-   * Called repeatedly while the node lacks entries. `least` is the entry that the snapshot must contain; 0 accepts any
-   * snapshot.
+   * Asks `leader` for a snapshot, unless a fetch is making progress. Called repeatedly while this node lacks entries.
+   * `least` is the index that the snapshot must contain; 0 accepts any snapshot.
    */
   lacks(leader: MemberId, least: LogIndex = 0): void {
     const { clock, store, send, explain } = this.#options;
@@ -122,12 +124,13 @@ export class SnapshotFetcher {
     const now = clock.now();
     this.#toldAt = now;
     if (phase.type === 'opening' || phase.type === 'installing' || phase.type === 'halted') return;
-    // The snapshot may have been waiting for this node's term.
+    // A fully received snapshot may be waiting for its term to become durable on this node, so check again.
     if (phase.type === 'receiving') this.#advance(phase);
     // While this node's own disk is slow, requesting the snapshot again would not help.
     if (this.#phase !== phase || (phase.type === 'receiving' && phase.writing)) return;
     const isFresh = now - this.#heardAt < ANEW_MS;
-    // The sender can continue although another node leads now, because a snapshot contains only committed entries.
+    // Keep a transfer that is making progress even if its sender no longer leads: a snapshot contains only committed
+    // entries.
     if (isFresh && (phase.type === 'receiving' || (phase.type === 'asked' && phase.from === leader))) return;
     if (!this.#backoff.isOver) return;
     this.#leave({ type: 'asked', from: leader, least });
@@ -150,15 +153,15 @@ export class SnapshotFetcher {
     if (this.#phase.type !== 'halted') this.#leave(IDLE);
   }
 
-  /** Begins another phase and drops the incomplete state. */
+  /** Switches to the phase `next`, and releases the partly restored state of a transfer in progress. */
   #leave(next: Phase): void {
     if (this.#phase.type === 'receiving') this.#phase.state.abandon();
     this.#phase = next;
   }
 
   /**
-   * Called between two turns of the loop. The node may have got the missing entries in another way, for example from
-   * the log of a new leader. Then the reports stop, and the former sender may be gone.
+   * Abandons the transfer and deletes partial snapshots once this node has applied their entries anyway, for example
+   * from the log of a new leader. Called between two turns of the loop.
    */
   turn(): void {
     const phase = this.#phase;
@@ -221,7 +224,7 @@ export class SnapshotFetcher {
     return Math.max(0, manifest.bytes - next * this.#options.store.chunkBytes);
   }
 
-  /** Reuses the chunks that are already on disk. */
+  /** Loads the chunks that an earlier attempt left on disk into `state`, and checks that the rest fits on the disk. */
   async #recall(during: Opening, incoming: IncomingSnapshot, state: StateFromChunks): Promise<void> {
     for (;;) {
       const chunk = await incoming.recall();
@@ -242,7 +245,9 @@ export class SnapshotFetcher {
     this.#advance(phase);
   }
 
-  /** Writes one chunk at a time while parts of the next one arrive. */
+  /**
+   * Requests more parts, and writes the next complete chunk or finishes the snapshot. One chunk is written at a time.
+   */
   #advance(phase: Receiving): void {
     if (this.#has(phase.manifest.id)) return this.turn();
     try {
@@ -273,19 +278,19 @@ export class SnapshotFetcher {
       if (error === null) this.#advance(phase);
       else this.#broken(phase, error);
     });
-    // The state is extended while the disk writes.
+    // Restore the chunk's rows into the state while the disk write is in progress.
     if (this.#phase === phase) phase.state.add(chunk);
   }
 
-  /** Throws NO_SPACE. */
+  /** Throws NO_SPACE unless the disk has room for `bytes` more bytes of the snapshot. */
   #claimRoom(bytes: number): void {
     if (bytes <= this.#options.roomBytes()) return;
     throw new QuorateError('NO_SPACE', `another ${bytes} bytes would use the disk's reserve`);
   }
 
   /**
-   * Waits until the snapshot's term is on disk. Otherwise this node could restart and accept a leader that does not
-   * know the snapshot.
+   * Verifies and installs the received snapshot, but only once its term is durable on this node. Otherwise the node
+   * could restart in an older term and accept a leader whose log lacks the snapshot's entries.
    */
   #finish({ manifest, incoming, state }: Receiving): void {
     if (this.#options.durableTerm() < manifest.term) return;
@@ -308,7 +313,9 @@ export class SnapshotFetcher {
     if (this.#phase === during) this.#phase = IDLE;
   }
 
-  /** A peer may send damaged data, and the disk may be full. Any other disk error is final. */
+  /**
+   * Handles a failed fetch. Damaged data and a full disk are retried after a backoff; any other error stops the node.
+   */
   #broken(during: Exclude<Phase, { type: 'idle' | 'asked' | 'halted' }>, error: unknown): void {
     if (this.#phase !== during) return;
     this.#leave(IDLE);

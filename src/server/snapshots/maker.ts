@@ -25,21 +25,30 @@ import { chunksOf } from './chunks.ts';
 /** The shortest pause between two chunks of 256 KiB, so that other work gets its turn. */
 const REST_MS = 4;
 /**
- * The least amount of log for each byte of the last snapshot before the next one is due. So snapshots write at most
- * half as much as the log.
+ * The next snapshot is not due before the log has grown by this many times the size of the last snapshot. So snapshots
+ * write at most half as many bytes as the log.
  */
 const LOG_FOR_STATE = 2;
-/** The most work to leave for a restart, which should serve within three seconds. */
+/**
+ * A snapshot is due when a restart would take this long to replay the log; a large state raises this limit. A restarted
+ * node should serve within three seconds.
+ */
 const REPLAY_MS_MAX = 1_500;
-/** The time in which a restart reads a snapshot: 7 µs for a row of 280 bytes (docs/limits.md). */
+/** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/limits.md). */
 const RESTORE_MS_PER_BYTE = 0.000_025;
-/** On a disk that is short, a snapshot must save at least this many bytes, and this share of its own size. */
+/**
+ * When disk space is low, an extra snapshot is made to free space only if it frees more than this many bytes, and more
+ * than `WORTHWHILE_SHARE` of its own size.
+ */
 const WORTHWHILE_BYTES = 1024 * 1024;
 const WORTHWHILE_SHARE = 1 / 4;
-/** After measuring, the pause is this many times as long as the measurement took, because it is often in vain. */
+/**
+ * After a dry run that measures the size of a snapshot, the next dry run waits this many times the duration of the
+ * last. Dry runs often find that no space can be freed.
+ */
 const MEASURE_REST = 10;
 const NOTHING: LogSoFar = { bytes: 0, replayMs: 0 };
-/** Lower than all revisions. */
+/** The value of `#floorKnown` while no snapshot has been made or measured. It is lower than every revision. */
 const NEVER = -1;
 
 export interface MakerOptions {
@@ -50,40 +59,42 @@ export interface MakerOptions {
   /** Limits the speed of snapshots that nothing waits for. */
   readonly makingPace: BackgroundPace;
   readonly clusterId: string;
-  /** The commit index in the log when this node started. Until it is applied, the state is an earlier one. */
+  /** The commit index stored in the log at startup. No snapshot is made until the node has applied the log that far. */
   readonly committedAtStart: LogIndex;
-  /** The log between two snapshots; more if they are large. */
+  /** The bytes of log to apply between two snapshots. The interval is longer if snapshots are large. */
   readonly everyLogBytes: number;
   /** Returns eight random hex digits. */
   readonly drawName: () => string;
   /** Returns how many bytes a snapshot may use if it lets the node delete `freesBytes`. */
   readonly roomFor: (freesBytes: number) => number;
-  /** The disk is short of space. */
+  /** Returns true while free disk space is low. */
   readonly isShort: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
   readonly noRoom: () => void;
-  /** Another node or a client waits for the next snapshot, so it is made however little log there is. */
+  /**
+   * Returns true if a peer, a client or a log repair waits for a snapshot. It is then made however short the log is.
+   */
   readonly isWaitedFor: (appliedIndex: LogIndex) => boolean;
-  /** A client waits for a backup, so there are no pauses. */
+  /** Returns true if a client waits for a backup. The backoff after a failed snapshot is then skipped. */
   readonly isBackupAwaited: () => boolean;
   readonly made: (manifest: SnapshotManifest) => void;
   readonly warn: (message: string) => void;
-  /** A write has failed, which is final. */
+  /** Called after a disk error other than a full disk. The node must stop. */
   readonly failed: (error: unknown) => void;
   readonly explain?: Explain | undefined;
 }
 
-/** What was applied since the node started. */
+/** Totals for the log entries that were applied since this core started. */
 export interface LogSoFar {
   readonly bytes: number;
-  /** The estimated time in which a restart would apply it again. */
+  /** The estimated time that a restart would need to replay these entries. */
   readonly replayMs: Millis;
 }
 
 /** What the maker needs to know about the log when it captures the state. */
 export interface Applied {
-  /** The last entry. */
+  /** The last applied entry. */
   readonly last: Position;
   readonly term: Term;
   readonly membership: Membership;
@@ -94,11 +105,14 @@ interface Making {
   readonly capture: StateCapture;
   readonly facts: SnapshotFacts;
   readonly chunks: Iterator<Uint8Array | null>;
-  /** null if the size is only measured. */
+  /** Writes the snapshot to disk; null in a dry run, which only measures the snapshot's size. */
   readonly writer: SnapshotWriter | null;
   readonly begunAt: Millis;
   readonly log: LogSoFar;
-  /** The most bytes that the snapshot may use. The free space is determined only once a second. */
+  /**
+   * The most bytes that the snapshot may use, fixed when it begins. The current free space alone is not a safe limit,
+   * because it is measured only once a second.
+   */
   readonly roomBytes: number;
   /** The number of rows in the state. */
   readonly rows: number;
@@ -109,13 +123,13 @@ export class SnapshotMaker {
   readonly #options: MakerOptions;
   readonly #backoff: Backoff;
   #making: Making | null = null;
-  /** The values of the last turn, and those at the beginning of the last complete snapshot. */
+  /** The totals of applied log as of the last turn. `#logBefore` has them as of the last complete snapshot. */
   #log: LogSoFar = NOTHING;
   #logBefore: LogSoFar = NOTHING;
-  /** The expected size of the next snapshot, and the beginning of history when it was determined. */
+  /** The expected size of the next snapshot. `#floorKnown` is the oldest revision in history when it was measured. */
   #expectedBytes: number;
   #floorKnown: Revision;
-  /** The number of rows at that moment. */
+  /** The number of rows in the state when the last snapshot was made or measured. */
   #rowsKnown = 0;
   #measureAt: Millis = 0;
   #cancel: Cancel = () => {};
@@ -129,7 +143,9 @@ export class SnapshotMaker {
     this.#floorKnown = newest?.floor ?? NEVER;
   }
 
-  /** Called between two turns of the loop, when no entry is being applied. */
+  /**
+   * Begins a snapshot, or a dry run that measures one, if due. Called between two turns, when no entry is half applied.
+   */
   turn(log: LogSoFar, applied: () => Applied): void {
     this.#log = log;
     const { store, isWaitedFor, machine, durableTerm, committedAtStart } = this.#options;
@@ -138,13 +154,14 @@ export class SnapshotMaker {
     const isWanted = store.hasLost || isWaitedFor(machine.appliedIndex) || makesRoom === 'yes';
     const isDue = isWanted || this.#isLogLong;
     if (!isDue && makesRoom === 'no') return;
-    // Measuring has its own pauses, so that a deletion has an effect soon, however long the disk was full before.
+    // A dry run ignores the backoff of failed snapshots, so that deleting keys frees space soon even after the disk has
+    // been full for a long time.
     const mayWrite = this.#mayFail;
     const mayBegin = mayWrite || makesRoom === 'perhaps';
     if (this.#making !== null || this.#halted || !mayBegin) return;
     const now = applied();
-    // The term must be stored first. Otherwise the snapshot could be of a later term than the one that this node
-    // remembers (`Raft.restore`).
+    // Wait until the current term is durable. Otherwise a restart could find a snapshot with a later term than the
+    // stored one (`Raft.restore`).
     if (durableTerm() < now.term) return;
     const isWritten = mayWrite && isDue && this.#expectedBytes <= this.#roomBytes;
     this.#options.explain?.(
@@ -164,7 +181,10 @@ export class SnapshotMaker {
     return `${moreBytes} bytes were applied since the last one, which a restart repeats in ${Math.round(moreMs)} ms`;
   }
 
-  /** Measured in bytes and in time, because small entries take much longer at a restart than their size suggests. */
+  /**
+   * Whether enough log was applied for the next snapshot. Both bytes and replay time count, because small entries take
+   * much longer to replay than their size suggests.
+   */
   get #isLogLong(): boolean {
     const stateBytes = this.#options.store.manifests[0]?.bytes ?? 0;
     const bytes = this.#log.bytes - this.#logBefore.bytes;
@@ -175,12 +195,14 @@ export class SnapshotMaker {
     );
   }
 
-  /** The pause after the last failure is over, or a caller waits for the result. */
+  /**
+   * Whether a snapshot may be attempted: the backoff after the last failure is over, or a client waits for a backup.
+   */
   get #mayFail(): boolean {
     return this.#backoff.isOver || this.#options.isBackupAwaited();
   }
 
-  /** What this node could delete after another snapshot: the last one, and the log after it. */
+  /** The bytes that a new snapshot would let this node delete: the last snapshot and the log after it. */
   get heldBytes(): number {
     return (this.#options.store.manifests[0]?.bytes ?? 0) + this.#log.bytes - this.#logBefore.bytes;
   }
@@ -190,14 +212,15 @@ export class SnapshotMaker {
   }
 
   /**
-   * Whether a new snapshot would free space on a disk that is short. Deleted keys are still in the log and in the last
-   * snapshot, and no new log makes the next snapshot due. The state becomes smaller only after history was deleted.
+   * Whether a new snapshot would free space while the disk is low; 'perhaps' means that a dry run must measure it
+   * first. Deleted keys still occupy the log and the last snapshot, and on a full disk the log does not grow enough to
+   * trigger a snapshot. The state shrinks only after history was compacted.
    */
   #makesRoom(): 'no' | 'perhaps' | 'yes' {
     const { machine, isShort, clock } = this.#options;
     const { heldBytes } = this;
     if (heldBytes < WORTHWHILE_BYTES || !isShort()) return 'no';
-    // If the state has lost half of its rows, measuring is certainly useful.
+    // Measure again without waiting if the state has shrunk to half of its rows.
     const isTimeToMeasure = clock.now() >= this.#measureAt || this.#rows <= this.#rowsKnown / 2;
     if (this.#floorKnown < machine.history.floor && isTimeToMeasure) return 'perhaps';
     const savedBytes = heldBytes - this.#expectedBytes;
@@ -205,7 +228,7 @@ export class SnapshotMaker {
     return this.#floorKnown >= 0 && isWorthIt ? 'yes' : 'no';
   }
 
-  /** Keys, and the changes in history. */
+  /** The size of the state in rows: its keys plus the changes in its history. */
   get #rows(): number {
     const { keyCount, history } = this.#options.machine;
     return keyCount + history.eventCount;
@@ -267,8 +290,8 @@ export class SnapshotMaker {
   }
 
   /**
-   * There is no long pause if another node or a client waits for this snapshot or a later one, if the node has lost a
-   * snapshot and might not be able to start again, or if the disk is short.
+   * Returns the pause before the next chunk. The rate limit is skipped if a peer or a client waits for a snapshot, if
+   * the node has lost a snapshot and might be unable to restart, or if disk space is low.
    */
   #restMs({ bytes }: Making): Millis {
     const { store, machine, makingPace, isWaitedFor, isShort } = this.#options;
@@ -278,7 +301,7 @@ export class SnapshotMaker {
     return isUrgent ? REST_MS : Math.max(REST_MS, makingPace.waitMs());
   }
 
-  /** Returns null if a value could not be read, which ends the node. */
+  /** Encodes the next part of the state. If a value cannot be read from disk, fails the node and returns null. */
   #nextChunk(making: Making): IteratorResult<Uint8Array | null> | null {
     const { stages, failed } = this.#options;
     const before = stages.enter('snapshot');
@@ -318,7 +341,7 @@ export class SnapshotMaker {
     this.#options.made(manifest);
   }
 
-  /** The state may have become smaller since the last snapshot, so there may be enough space after all. */
+  /** Records the snapshot size that a dry run has measured. If it fits on the disk, the backoff is reset. */
   #measured({ bytes, facts, rows, begunAt }: Making): void {
     this.#end();
     this.#rowsKnown = rows;

@@ -9,14 +9,14 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
 import { Deferred } from '../contract/deferred.ts';
 
-/** The limit, because each may keep a snapshot on disk that is not needed otherwise. */
+/** The most snapshots that clients may hold at once. Each may keep an otherwise unneeded snapshot on disk. */
 const HELD_MAX = 4;
-/** The limit for one caller, so that others can save theirs. */
+/** The most snapshots that one caller may hold at once, so that other callers can still make backups. */
 const HELD_BY_CALLER_MAX = 2;
 
 export interface HeldSnapshot {
   readonly manifest: SnapshotManifest;
-  /** Rejects with CORRUPT if the disk no longer returns it. */
+  /** Reads one chunk of the snapshot. Rejects with CORRUPT if the chunk is missing or damaged. */
   read(chunk: number): Promise<Uint8Array>;
   release(): void;
 }
@@ -36,7 +36,7 @@ export class SnapshotsOnDemand {
     this.#store = store;
   }
 
-  /** A client waits for a snapshot that has not begun or is not complete. */
+  /** Whether a client waits for a snapshot that is not complete yet. */
   get isWaitedFor(): boolean {
     return [...this.#demands].some(({ id }) => id === null);
   }
@@ -45,7 +45,10 @@ export class SnapshotsOnDemand {
     for (const { id } of this.#demands) if (id !== null) yield id;
   }
 
-  /** Rejects with OVERLOADED or NO_SPACE, or with SHUTTING_DOWN if the node stops first. */
+  /**
+   * Resolves with a snapshot that contains the entry `through`, and keeps it on disk until it is released. Rejects with
+   * OVERLOADED or NO_SPACE, or with SHUTTING_DOWN if the node stops first.
+   */
   async take(through: LogIndex, caller: Caller): Promise<HeldSnapshot> {
     if (this.#demands.size === HELD_MAX) {
       throw new QuorateError(

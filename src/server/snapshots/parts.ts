@@ -1,6 +1,6 @@
 /**
- * On disk a snapshot consists of chunks, and on the network of smaller parts. A chunk should be worth a sync, and a
- * part must not delay the next heartbeat.
+ * On disk a snapshot consists of chunks, and on the network of smaller parts. A chunk is large enough to justify a disk
+ * sync, and a part is small enough not to delay the next heartbeat.
  *
  *   chunks   ├─────── 256 KiB ───────┼───────────── …
  *   parts    ├ 64 ┼ 64 ┼ 64 ┼ 64 KiB ┼────┼────┼─── …
@@ -21,7 +21,7 @@ export function chunkOf(part: number): number {
   return Math.floor(part / PARTS_IN_CHUNK);
 }
 
-/** `chunk` is the chunk that contains the part. */
+/** Returns the bytes of part number `part`, cut from `chunk`, which must be the chunk that contains it. */
 export function partOf(chunk: Uint8Array, part: number, chunkBytes: number): Uint8Array {
   const bytes = chunkBytes / PARTS_IN_CHUNK;
   const from = (part % PARTS_IN_CHUNK) * bytes;
@@ -53,7 +53,9 @@ export class PartsUnderWay {
     }
   }
 
-  /** Returns false if this is not the next part. Then it answers an earlier request. */
+  /**
+   * Adds a received part. Returns false and ignores it if it is not the next one expected, as after an earlier request.
+   */
   arrived(part: number, bytes: Uint8Array, now: Millis): boolean {
     const askedAt = part === this.#next ? this.#askedAt.shift() : undefined;
     if (askedAt === undefined) return false;

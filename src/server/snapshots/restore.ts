@@ -15,7 +15,7 @@ import type { StateOptions } from './chunks.ts';
 
 export interface Restored {
   readonly machine: StateMachine;
-  /** The last entry in it. */
+  /** The last log entry that `machine` contains. */
   readonly last: Position;
 }
 
@@ -26,7 +26,10 @@ export function stateOptions(settings: NodeSettings, host: NodeHost): StateOptio
 
 const NOWHERE: Position = { index: 0, term: 0 };
 
-/** The log is kept from the older of two snapshots on. So if the newest is damaged, the start only takes longer. */
+/**
+ * Loads the newest undamaged snapshot. The log is normally kept back to the older of two snapshots, so a damaged newest
+ * snapshot only makes the start slower.
+ */
 export async function restoreState(
   store: SnapshotStore,
   logBase: LogIndex,

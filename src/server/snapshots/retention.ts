@@ -4,9 +4,10 @@
  *   log            ├────────────────────────────────┤      begins at the oldest snapshot that is kept
  *   snapshots      older           newest
  *
- * The older one is used if the newest turns out to be damaged at a start. The log after it serves followers that are
- * behind. Both are deleted if the disk is short. While two nodes have different states, a snapshot from before the
- * difference is kept as well. With it a third node can find out which state is right.
+ * The older snapshot is used if the newest turns out to be damaged at a start. The log after the older snapshot serves
+ * followers that are behind. When disk space is low, the older snapshot and that part of the log are deleted. While two
+ * nodes have different states, a snapshot from before the difference is kept as well. From it a third node can find out
+ * which state is right.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../storage/index.ts';
@@ -15,9 +16,9 @@ const KEPT = 2;
 
 export interface RetentionOptions {
   readonly store: SnapshotStore;
-  /** Snapshots that are being sent to other nodes, which need the log after them too. */
+  /** Returns the ids of the snapshots that are being sent to peers. The log after them must be kept too. */
   readonly sent: () => Iterable<string>;
-  /** Snapshots that clients are saving. They do not need the log. */
+  /** Returns the ids of the snapshots that clients are downloading. The log after them need not be kept. */
   readonly saved: () => Iterable<string>;
   /** The last index at which a majority had the same state as this node. */
   readonly agreedIndex: () => LogIndex;
@@ -30,7 +31,7 @@ export interface RetentionOptions {
 export class Retention {
   readonly #options: RetentionOptions;
   #keepingNewest = false;
-  /** The snapshot that was verified and is the only one kept for this node itself. */
+  /** The id of the snapshot that was last verified so that all older snapshots could be deleted; null if none was. */
   #onlyOne: string | null = null;
   #halted = false;
 
@@ -42,7 +43,7 @@ export class Retention {
     this.#halted = true;
   }
 
-  /** There is a new snapshot. */
+  /** Deletes the snapshots and the log that are no longer needed. Called after a new snapshot was made. */
   renewed(): void {
     const { store, agreedIndex } = this.#options;
     const kept = store.manifests.slice(0, KEPT);
@@ -51,22 +52,22 @@ export class Retention {
   }
 
   /**
-   * Called repeatedly while the disk is short. After the newest snapshot was verified, the older one and the log before
-   * it are deleted.
+   * Verifies the newest snapshot, and then deletes older snapshots and the log before it. Called repeatedly while disk
+   * space is low.
    */
   makeRoom(): void {
     const { store, sent, saved } = this.#options;
     const [newest, ...older] = store.manifests;
     if (newest?.id !== this.#onlyOne) return this.#keepNewest('the disk is short of space');
     if (newest === undefined || older.length === 0 || this.#halted) return;
-    // A snapshot that another node or a client was reading.
+    // Delete older snapshots that were kept for a peer or a client, once those have finished reading them.
     const inUse = new Set([...sent(), ...saved()]);
     if (older.some(({ id }) => !inUse.has(id))) this.#keep([newest], true);
   }
 
   /**
-   * There was no space for a new snapshot, which will be tried again. Deletes the remains of damaged snapshots, even if
-   * there is no other one, because they take the space that their replacement needs.
+   * Frees space after a new snapshot did not fit on the disk. Also deletes the files of damaged snapshots, even if no
+   * good snapshot exists, because their replacement needs the space.
    */
   foundNoRoom(): void {
     if (this.#halted) return;
@@ -74,7 +75,7 @@ export class Retention {
     this.makeRoom();
   }
 
-  /** The log is damaged before the newest snapshot, which does not need that part. */
+  /** Removes a damaged part of the log: verifies the newest snapshot, and then deletes everything before it. */
   replaceLog(): void {
     this.#keepNewest('the log before it is damaged');
   }

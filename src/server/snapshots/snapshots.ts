@@ -31,13 +31,13 @@ export interface SnapshotsOptions {
   readonly drawName: () => string;
   /** Returns how many bytes a snapshot may use if it lets the node delete `freesBytes`. */
   readonly roomFor: (freesBytes: number) => number;
-  /** The disk is short, so the node deletes what it does not need. */
+  /** Returns true while disk space is low. The node then deletes the snapshots and the log that it can do without. */
   readonly isShort: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
-  /** Another node has a different state, and no majority shows which one is right. */
+  /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   readonly isInDoubt: () => boolean;
-  /** Returns the last index at which a majority had the same state. */
+  /** Returns the last index at which a majority had the same state as this node. */
   readonly agreedIndex: () => LogIndex;
   readonly explain?: Explain | undefined;
 }
@@ -48,7 +48,7 @@ export interface SnapshotsEffects {
   made(manifest: SnapshotManifest): void;
   compact(through: LogIndex): void;
   fetching(manifest: SnapshotManifest, there: number): void;
-  /** A received snapshot is durable and newer than the whole state of this node, which must start again from it. */
+  /** Called when a snapshot from a peer is durable and newer than this node's state. The core must restart from it. */
   installed(restored: Restored): void;
   warn(message: string): void;
   failed(error: unknown): void;
@@ -65,13 +65,14 @@ export class Snapshots {
   readonly #onDemand: SnapshotsOnDemand;
   #halted = false;
   #isDistrusted = false;
-  /** The next snapshot is made soon, and then the whole log before it is deleted. */
+  /** True if the log is damaged: a snapshot is made as soon as possible, and the log before it is then deleted. */
   #replacesLog = false;
 
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
     this.#options = options;
     this.#send = effects.send.bind(effects);
-    // A wrong state must not be sent to others, because it could reach a majority.
+    // While this node's state is in doubt, send only snapshots that a majority has confirmed. Otherwise a wrong state
+    // could spread to a majority.
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
       !options.isInDoubt() || last.index <= options.agreedIndex();
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
@@ -83,7 +84,7 @@ export class Snapshots {
       saved: () => this.#onDemand.inUse(),
     });
     const noRoom = (): void => this.#retention.foundNoRoom();
-    // A received snapshot replaces this node's log and its own snapshots.
+    // A fetched snapshot may count on the space of this node's log and snapshots, because it replaces them.
     const roomBytes = (): number => options.roomFor(this.#maker.heldBytes);
     this.#newFetcher = (machine) =>
       new SnapshotFetcher({ ...options, ...effects, roomBytes, noRoom, machine });
@@ -138,7 +139,7 @@ export class Snapshots {
     if (!this.#isDistrusted) this.#fetcher.lacks(leader);
   }
 
-  /** The log is damaged. Its content is in the state already, or will be. */
+  /** Replaces a damaged log with a snapshot of the current state, and requests that snapshot first if there is none. */
   replaceLog(): void {
     const { store, machine } = this.#options;
     const isThere = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;
@@ -146,16 +147,16 @@ export class Snapshots {
     else this.#replacesLog = true;
   }
 
-  /** The state is wrong, and so may be the snapshots of it. They stay on disk but are not sent to others. */
+  /** Stops making and sending snapshots, because this node's state is wrong. Existing snapshots stay on disk. */
   distrust(): void {
     this.halt();
     this.#halted = false;
     this.#isDistrusted = true;
-    // The whole state must be fetched again.
+    // Pretend that nothing is applied, so that the fetcher accepts a snapshot that is not ahead of the wrong state.
     this.#fetcher = this.#newFetcher({ appliedIndex: 0 });
   }
 
-  /** Call this after `distrust`. */
+  /** Asks the peer `from` for a snapshot that contains the entry `least`. Call this only after `distrust`. */
   refetch(from: MemberId, least: LogIndex): void {
     this.#fetcher.lacks(from, least);
   }
@@ -164,7 +165,7 @@ export class Snapshots {
     this.#fetcher.peerDown(peer);
   }
 
-  /** Ignores messages about other subjects. */
+  /** Handles the peer's messages about snapshots, and ignores all others. */
   receive(peer: MemberId, messages: readonly PeerMessage[]): void {
     if (this.#halted) return;
     for (const message of messages) {
@@ -177,7 +178,7 @@ export class Snapshots {
     }
   }
 
-  /** Nothing begins after this call, and no request is answered. */
+  /** Stops making, sending and fetching snapshots. Messages from peers are ignored after this call. */
   halt(): void {
     this.#halted = true;
     this.#maker.halt();

@@ -13,11 +13,14 @@ import type { HostClock } from '../contract/host.ts';
 import { chunkOf, partOf, partsOf } from './parts.ts';
 import { PARTS_MAX } from './transfer-window.ts';
 
-/** Further requests are ignored. */
+/** The most requests for parts that are queued for one receiver. Further requests are ignored. */
 const WAITING_MAX = 2 * PARTS_MAX;
-/** After this long without a request, the receiver has to begin again. Long enough for a restart. */
+/** How long a snapshot is kept for a receiver after its last request. Long enough for the receiver to restart. */
 const IN_USE_MS = 60_000;
-/** The same for a receiver that has the whole snapshot. By then it continues with this node's log. */
+/**
+ * How long a snapshot and the log after it are kept for a receiver that has got the last part. By then the receiver is
+ * replicating from this node's log.
+ */
 const INSTALLED_MS = 10_000;
 
 export interface SourceOptions {
@@ -36,7 +39,7 @@ interface Asker {
   readonly peer: MemberId;
   readonly manifest: SnapshotManifest;
   askedAt: Millis;
-  /** The requested parts. */
+  /** The numbers of the parts that the peer has requested and that are not sent yet. */
   readonly waiting: number[];
   isServed: boolean;
   hasAll: boolean;
@@ -47,7 +50,7 @@ interface Asker {
 export class SnapshotSource {
   readonly #options: SourceOptions;
   readonly #askers = new Map<string, Asker>();
-  /** Nodes that wait for a snapshot which contains this entry. */
+  /** The peers that wait for a new snapshot, each with the index that the snapshot must contain. */
   readonly #waiting = new Map<MemberId, LogIndex>();
   #halted = false;
 
@@ -67,12 +70,12 @@ export class SnapshotSource {
     this.#halted = true;
   }
 
-  /** A node waits for a newer snapshot, and it can be made now. */
+  /** Whether a peer waits for a new snapshot, and this node has applied enough of the log to make it. */
   isWaitedFor(appliedIndex: LogIndex): boolean {
     return [...this.#waiting.values()].some((least) => least <= appliedIndex);
   }
 
-  /** A snapshot is complete, so the waiting nodes get it. */
+  /** Offers a newly completed snapshot to the peers that wait for one. */
   made(): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
@@ -80,8 +83,8 @@ export class SnapshotSource {
   }
 
   /**
-   * `begun` are the snapshots of which the node already has a part. If none contains the entry `least`, the answer
-   * waits for the next one.
+   * Answers a peer's request for a snapshot that contains the entry `least`. Prefers one of `begun`, which the peer has
+   * partly received. If no snapshot is recent enough, the answer waits for the next one.
    */
   wanted(peer: MemberId, begun: readonly string[], least: LogIndex): void {
     const { store, clock, send, isTrusted, explain } = this.#options;
@@ -89,7 +92,7 @@ export class SnapshotSource {
     const manifests = trusted.filter(({ last }) => last.index >= least);
     const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => isOfSameEntry(each, id));
     const manifest = manifests.find(isBegun) ?? manifests[0] ?? null;
-    // If a snapshot is not trusted, the next one would not be either.
+    // Waiting for a new snapshot helps only if all existing ones are trusted; otherwise the new one would not be.
     const mayCome = trusted.length === store.manifests.length;
     if (manifest === null && mayCome) {
       explain?.({ about: 'snapshots', peer }, `the peer waits for a snapshot that contains entry ${least}`);
@@ -110,7 +113,8 @@ export class SnapshotSource {
 
   partWanted(peer: MemberId, id: string, part: number): void {
     const asker = this.#askers.get(peer);
-    // The request belongs to an earlier transfer, or to an earlier process of this node. The receiver must begin again.
+    // Refuse a part of a snapshot that is not being sent to this peer, as after a restart of this node, or that is no
+    // longer trusted. The receiver then starts again.
     if (asker?.manifest.id !== id || !this.#options.isTrusted(asker.manifest))
       return this.#options.send(peer, { type: 'part', id, part, bytes: null });
     if (asker.waiting.length === WAITING_MAX) return;
