@@ -3,8 +3,8 @@
  *
  *   too little to start   the node waits, and continues by itself when there is enough
  *   short                 the node logs it and tells all other nodes (space-keeper.ts)
- *   nearly full           the node ends if the others are a majority without it. When it is started again, it waits for space.
- *                         If they are not, writes that increase the amount of data are refused
+ *   nearly full           the node stops if the others are a majority without it, and waits for space when it is
+ *                         started again. If they are no majority, writes that grow the store are refused
  *
  * If the host cannot determine the free space at the first check, it is not asked again.
  */
@@ -19,8 +19,8 @@ import type { SpaceKeeper } from './space-keeper.ts';
 
 export const LOOK_EVERY_MS = 1_000;
 /**
- * The number of checks in a row. By then the other nodes have reported their state. Disks that the same program fills
- * are full at the same time.
+ * The node stops after this many consecutive checks have found its disk nearly full. The delay lets the other nodes
+ * report their own shortage, because their disks often fill up at the same time.
  */
 const LOOKS_BEFORE_LEAVING = 3;
 const MIB = 1_024 * 1_024;
@@ -51,7 +51,7 @@ export class DiskWatch {
   #freeBytes: number | null = null;
   #isShort = false;
   #nearlyFullLooks = 0;
-  /** The last reason that was logged. */
+  /** The last logged reason for refusing writes that grow the store; null while they are accepted. */
   #refusal: string | null = null;
   #onRoom: (() => void) | null = null;
   #cancelLook: Cancel = () => {};
@@ -64,7 +64,7 @@ export class DiskWatch {
     this.#node = node;
   }
 
-  /** null while it is unknown. */
+  /** The free disk space at the last successful check; null while it is unknown. */
   get freeBytes(): number | null {
     return this.#freeBytes;
   }

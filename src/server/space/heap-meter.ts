@@ -7,11 +7,16 @@ import { PerformanceObserver, constants } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { HeapMeter, Survived } from '../contract/host.ts';
 
-/** The share of a container's memory. V8 uses the container's limit only from 512 MiB on. */
+/**
+ * The share of the machine's or container's memory that the heap may use. V8's own limit is not enough, because V8
+ * respects a container's limit only from 512 MiB on.
+ */
 const HEAP_SHARE = 1 / 2;
-/** The space for new objects. V8 includes it in its limit, but objects that survive do not stay there. */
+/**
+ * The size of V8's young generation. It is subtracted from V8's heap limit, because long-lived objects cannot use it.
+ */
 const YOUNG_BYTES = 48 * 1_024 * 1_024;
-/** In percent of the remaining growth. From these points on V8 marks used objects while the program runs. */
+/** V8 flags that set when incremental marking starts, in percent of the space left until the next full collection. */
 const TRIGGERS = ['--incremental-marking-soft-trigger', '--incremental-marking-hard-trigger'];
 const AT_ONCE = 1;
 const AS_USUAL = 0;
@@ -62,7 +67,7 @@ function setTriggers(percent: number): void {
   for (const trigger of TRIGGERS) setFlagsFromString(`${trigger}=${percent}`);
 }
 
-/** The type of the entry lacks the kind of collection. */
+/** Returns the kind of garbage collection in a performance entry. The entry's TypeScript type lacks that field. */
 function kindOf(entry: object): unknown {
   const detail = 'detail' in entry ? entry.detail : null;
   return typeof detail === 'object' && detail !== null && 'kind' in detail ? detail.kind : null;

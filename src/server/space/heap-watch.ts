@@ -1,6 +1,7 @@
 /**
- * Watches the heap of a node. A node whose memory is nearly full of keys counts as short, like one whose disk is full.
- * The leader then refuses writes that increase the amount of data, before a node runs out of memory (space-keeper.ts).
+ * Watches the heap of a node. A node whose memory is nearly full of keys reports a shortage, like a node whose disk is
+ * full. The leader then refuses writes that increase the amount of data, before a node runs out of memory
+ * (space-keeper.ts).
  *
  *   used after a collection   0 ────────────── 65 % ────── 75 % ────────── heap limit
  *                                              no longer   short            V8 ends the process
@@ -11,11 +12,11 @@ import type { HeapMeter, HostClock } from '../contract/host.ts';
 import type { Logger } from '../contract/logger.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 
-/** A heap of 256 MiB can fill up within seconds. */
+/** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const LOOK_EVERY_MS = 250;
 /**
- * While the node is short, it collects again after this many checks to discover deleted keys. The other nodes do so
- * too, so this is rare.
+ * While memory is low, a full garbage collection is requested after this many checks, to notice memory freed by deleted
+ * keys. The interval is long, because the other nodes are collecting too.
  */
 const LOOKS_UNTIL_COLLECTED_AGAIN = 40;
 const LOOKS_PER_WORD = 4;
@@ -40,7 +41,7 @@ export class HeapWatch {
   readonly #log: Logger;
   readonly #post: (event: LoopEvent) => void;
   #isShort = false;
-  /** The number of collections when the last one was requested; null if none is expected. */
+  /** The count of full garbage collections at the time when one was requested; null if no request is pending. */
   #awaitedSince: number | null = null;
   #looksSinceCollected = 0;
   #cancelLook: Cancel = () => {};
@@ -68,7 +69,8 @@ export class HeapWatch {
   readonly #look = (): void => {
     this.start();
     this.#looksSinceCollected += 1;
-    // Used memory includes garbage. If even that is below the limit, the heap has room.
+    // If the used heap is below the threshold even with its garbage, no collection is needed to know that there is
+    // room.
     if (!this.#isShort && this.#heap.usedBytes() < SHORT_SHARE * this.#heap.limitBytes) return;
     const { bytes, collections } = this.#heap.survived();
     if (this.#awaitedSince === null) {

@@ -2,12 +2,12 @@
  * Tracks which nodes are short of disk space or memory. A node that is short tells all others at each check, and once
  * more when it no longer is. So a new leader knows it without asking.
  *
- *   no majority has enough               the leader refuses writes that increase the amount of data, before they enter the log
- *   only the leader is short             it transfers leadership to the node among the others that has most of the log
+ *   no majority has enough               the leader refuses writes that grow the store, before they enter the log
+ *   only the leader is short             it transfers leadership to the most up-to-date voter that has enough
  *
- * A voter that does not respond counts with its last report, and after a while as one that cannot store anything.
- * Otherwise the remaining node of a majority could be filled up although it is short, and then nothing could even be
- * deleted.
+ * A disconnected voter counts with its last report at first, and after `GONE_AFTER_MS` as unable to store anything.
+ * Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a delete could be
+ * committed.
  */
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Bytes } from '../../kv/contract/operation.ts';
@@ -22,13 +22,23 @@ import type { LoopPorts } from '../contract/loop-io.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import { grows } from './growth.ts';
 
-/** The same interval as for checking disks. */
+/**
+ * How often the leader's decision is reviewed while a node is short of space. Disks are checked at the same interval.
+ */
 const JUDGE_EVERY_MS = 1_000;
-/** A restart takes less. Writes during that time use the reserve. */
+/**
+ * A voter that is disconnected for this long counts as unable to store entries. A restart takes less time, and the disk
+ * reserve absorbs the writes until then.
+ */
 export const GONE_AFTER_MS = 10_000;
-/** Writes wait during a transfer, and a node that has not taken over may not be able to do so soon. */
+/**
+ * The shortest interval between two attempts to transfer leadership for lack of space. It is long because writes wait
+ * during each attempt, and a failed attempt is likely to fail again.
+ */
 export const HAND_OVER_EVERY_MS = 10_000;
-/** Identifies transfers that this class requests. A stop has its own number (stopping.ts). */
+/**
+ * The `ref` of the leadership transfers that this class requests. stopping.ts and asked-transfer.ts use other numbers.
+ */
 const TRANSFER_REF = 1;
 
 interface ShortPeer {
@@ -50,14 +60,14 @@ export class SpaceKeeper {
   readonly #view: LeaderView;
   readonly #limits: NodeLimits;
   readonly #ports: Pick<LoopPorts, 'toPeer'>;
-  /** What this node is short of. */
+  /** The resources (disk, memory) that this node is short of. */
   readonly #own = new Set<Resource>();
   /** Nodes that have reported a shortage, and the connection on which they did. */
   readonly #shortPeers = new Map<MemberId, ShortPeer>();
-  /** Voters that do not take part, and since when. */
+  /** The disconnected voters, each with the time at which it was first found disconnected. */
   readonly #goneSince = new Map<MemberId, Millis>();
   #refusal: string | null = null;
-  /** Infinite while no node is short. */
+  /** When to decide again whether to refuse writes or transfer leadership; infinite while no node is short of space. */
   #judgeAt: Millis = Number.POSITIVE_INFINITY;
   #handOverAt: Millis = 0;
 
@@ -69,12 +79,12 @@ export class SpaceKeeper {
     this.#ports = ports;
   }
 
-  /** The members that are short as far as this node knows, including itself; sorted. */
+  /** The members that are known to be short of disk space or memory, including this node; sorted. */
   get short(): readonly MemberId[] {
     return [...this.#shortPeers.keys(), ...(this.#own.size > 0 ? [this.#view.self] : [])].toSorted();
   }
 
-  /** The same for one resource. */
+  /** Returns the members that are known to be short of `resource`, including this node; sorted. */
   shortOf(resource: Resource): readonly MemberId[] {
     const peers = [...this.#shortPeers].filter(([, { of }]) => of.has(resource)).map(([id]) => id);
     return [...peers, ...(this.#own.has(resource) ? [this.#view.self] : [])].toSorted();
@@ -90,7 +100,7 @@ export class SpaceKeeper {
     return quorumMin(this.#raft.status().membership, (id) => (this.#isFit(id) ? 1 : 0)) === 1;
   }
 
-  /** Whether a node could store entries if it had space. */
+  /** Whether the peer is connected, so that it could store entries if it had space. */
   #takesPart(id: MemberId): boolean {
     return this.#view.linkTo(id) !== null;
   }
@@ -99,7 +109,7 @@ export class SpaceKeeper {
     return this.#takesPart(id) && !this.#shortPeers.has(id);
   }
 
-  /** This node has checked its own disk or memory. */
+  /** Records the result of this node's own disk or memory check, and sends it to all other members. */
   looked(of: Resource, isShort: boolean): void {
     if (isShort) this.#own.add(of);
     else this.#own.delete(of);
@@ -126,14 +136,17 @@ export class SpaceKeeper {
   }
 
   readonly #isThere = (key: Bytes): boolean => {
-    // A long deletion is in progress. It frees more than an increment needs, and reading the state would wait for all
-    // of it.
+    // During a long deletion, assume that the key exists and so allow the increment. Reading the state would wait for
+    // the whole deletion, which frees more than an increment needs.
     if (this.#machine.isUnfinished) return true;
     const found = this.#machine.query({ type: 'get', keys: [key] }, this.#limits);
     return found.type === 'get' && found.records[0] !== null;
   };
 
-  /** Called once in a turn, before its proposals go to the core. */
+  /**
+   * Decides whether to refuse writes that grow the store, and whether to transfer leadership. Called once a turn,
+   * before proposals go to the Raft core.
+   */
   turn(now: Millis): void {
     if (now < this.#judgeAt) return;
     this.#forgetFormerLives();
@@ -153,8 +166,8 @@ export class SpaceKeeper {
   }
 
   /**
-   * After a new connection the node may be another process with a larger disk, and reports again. Some members may have
-   * been removed.
+   * Forgets the shortage reports of removed members and of peers that have reconnected. A reconnected peer may have
+   * restarted with a larger disk, and reports again if it is still short.
    */
   #forgetFormerLives(): void {
     const members = membersOf(this.#raft.status().membership);
@@ -165,7 +178,7 @@ export class SpaceKeeper {
     }
   }
 
-  /** Returns the voters that have not taken part for long. */
+  /** Returns the voters that have been disconnected for at least `GONE_AFTER_MS`. */
   #gone(voters: readonly MemberId[], now: Millis): readonly MemberId[] {
     for (const id of voters) {
       if (id === this.#view.self || this.#takesPart(id)) this.#goneSince.delete(id);
