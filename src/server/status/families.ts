@@ -10,13 +10,13 @@ export interface MetricSources {
   readonly status: NodeStatus;
   readonly meters: Meters;
   readonly process: ProcessFigures;
-  /** Milliseconds since 1970; 0 for never. */
+  /** When the last fault drill began, in milliseconds since 1970; 0 for never. */
   readonly lastDrillAt: number;
-  /** The same. */
+  /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
   readonly lastBackupAt: number;
   /** The number of warnings and errors in the log, by error code. */
   readonly problems: ReadonlyMap<string, number>;
-  /** Records that the audit trail lacks. */
+  /** The number of audit records that were dropped because the audit file's disk was full or too slow. */
   readonly auditDropped: number;
 }
 
@@ -29,7 +29,10 @@ interface Row {
 
 const PHASES: readonly NodeStatus['phase'][] = ['starting', 'recovering', 'serving', 'stopping'];
 
-/** Present from the start, because Prometheus cannot see the increase of a counter that begins at 1. */
+/**
+ * Error codes whose counters are exported as 0 from the start. Prometheus cannot see the increase of a counter that
+ * first appears with the value 1.
+ */
 const REPAIRS: readonly (readonly [string, number])[] = [
   ['CORRUPT', 0],
   ['RECOVERING', 0],

@@ -34,79 +34,83 @@ export interface NodeStatus {
   readonly leader: string | null;
   /** How long the leader has led, as far as this node knows; -1 if there is none. */
   readonly ledForMs: number;
-  /** 0 on the leader; -1 if there is none. */
+  /** The time since this node last heard from the leader; 0 on the leader, -1 if there is no leader. */
   readonly leaderHeardMsAgo: number;
   /**
-   * The factor by which the permitted silence of other nodes is longer than usual, from 1 to 3 (src/raft/state/silences.ts).
+   * The factor, from 1 to 3, by which election timeouts are extended because of packet loss or busy machines
+   * (src/raft/state/silences.ts).
    */
   readonly patience: number;
   /** The log begins after this index. Earlier entries are in snapshots. */
   readonly logBaseIndex: number;
   readonly lastIndex: number;
   readonly durableIndex: number;
-  /** As far as this node or its leader knows. */
+  /** The commit index that the leader last reported, or else this node's own. */
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** The last entry in this node's newest snapshot; 0 if there is none. */
   readonly snapshotIndex: number;
   /**
-   * The node lacks entries that the others have compacted, and fetches a snapshot. Until then its data is old. Also
-   * true for a new node to which the leader has not reported its commit index yet.
+   * True while the node fetches a snapshot because the leader has compacted entries that it lacks; its data is stale
+   * until then. Also true while the leader has not yet reported its commit index to this node.
    */
   readonly isBehind: boolean;
   readonly revision: number;
   readonly clusterTimeMs: number;
   readonly keyCount: number;
-  /** At the same applied index all nodes must have the same digest. Empty during an operation on many keys. */
+  /** A hash of the state, equal on all nodes at the same applied index. Empty during an operation on many keys. */
   readonly digest: string;
   /** The results of comparing the state with other nodes, and of checking the disk. */
   readonly integrity: ComparisonStatus & ScrubStatus;
   /** The free disk space for the data directory; null if it is unknown or not watched. */
   readonly freeBytes: number | null;
-  /** With less free space the disk is short (`diskReserveBytes`); 0 means that it is not watched. */
+  /** The setting `diskReserveBytes`: below this much free space the node reports a shortage. 0 disables the check. */
   readonly reserveBytes: number;
-  /** The members whose disk is short, as far as this node knows; including itself. */
+  /** The members that are known to be short of disk space, including this node. */
   readonly shortOfSpace: readonly string[];
   /**
    * The heap of the node's process: what remained after the last full collection, and its limit; null if it is not
    * watched.
    */
   readonly heap: HeapStatus | null;
-  /** The members whose memory has little room for more keys, as far as this node knows; including itself. */
+  /** The members that are known to be short of memory for more keys, including this node. */
   readonly shortOfMemory: readonly string[];
   /** Writes that increase the amount of data are refused (NO_SPACE), because no majority has room for them. */
   readonly refusesGrowth: boolean;
-  /** Current and historical values. */
+  /** How many bytes of stored values, including history, are in memory and on disk, and how often each is read. */
   readonly values: ValuesStatus;
-  /** Tables that all callers share; null until there is a state. */
+  /** How full the tables of sessions, leases and fences are; null while the node has no state machine. */
   readonly tables: TablesStatus | null;
   readonly openRequests: number;
   readonly connections: number;
   readonly members: readonly MemberStatus[];
-  /** The last 32 samples of each, none older than a minute. */
+  /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
   readonly recent: {
-    /** From passing a batch to the log until it is durable. */
+    /** The duration of log writes, from passing a batch to the log store until it is durable. */
     readonly syncs: RecentStatus;
     /** How late the event loop ran its timers. */
     readonly wakes: RecentStatus;
   };
-  /** The last five, the newest first. */
+  /** The last five changes of leader, newest first. */
   readonly leaderChanges: readonly LeaderChange[];
   /** The settings that should be the same on all nodes, by name. */
   readonly settings: Readonly<Record<string, string>>;
   /** The settings that differ between this node and another one, by name. */
   readonly settingsDiffer: readonly string[];
-  /** The ids that two processes use at the same time, one of them with a copy of the other's data directory. */
+  /** The node ids that two processes use at the same time, one of them with a copy of the other's data directory. */
   readonly contested: readonly string[];
   readonly insecure: boolean;
   /**
-   * The access rules in force; null if there are none. `digest` is the same on all nodes with the same rules. `fault`:
-   * why the file cannot be used as it is now; null if it can.
+   * The access rules in force; null if there are none. `digest` is the same on all nodes with the same rules. `fault`
+   * says why the current content of the rules file cannot be used; null if it can.
    */
   readonly accessRules: { readonly digest: string; readonly fault: string | null } | null;
   /** How long the certificate of this node and that of its CA are still valid; null without TLS. */
   readonly certificateValidMs: number | null;
-  /** The number of requests refused for their credentials, by what they had: `none`, `certificate`, `token`. */
+  /**
+   * The number of requests refused for their credentials, by the kind of credential that they presented: `none`,
+   * `certificate`, `token`.
+   */
   readonly unauthenticated: Readonly<Record<string, number>>;
   readonly uptimeMs: number;
   /** The time since a client last fetched a backup from any node; null if none ever has. */
@@ -119,9 +123,7 @@ export interface NodeStatus {
 }
 
 export interface ValuesStatus extends ValueStatus {
-  /**
-   * The limit for `memoryBytes`, which exceed it only while the disk is full; 0 means that all values stay in memory.
-   */
+  /** The limit for `memoryBytes`, exceeded only while the disk is full. 0 means that all values stay in memory. */
   readonly budgetBytes: number;
 }
 
