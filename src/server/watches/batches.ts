@@ -5,16 +5,16 @@ import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
 import { encodeWatchEvents } from '../../wire/watch-events.ts';
 import type { WatchEvent } from '../../wire/watch-events.ts';
 
-/** The estimated size of an event's numbers. */
+/** The estimated encoded size of a watch event without its keys and values. */
 const EVENT_BYTES = 64;
-/** The size of the list's header. */
+/** The encoded size of the header of a list of watch events. */
 const LIST_BYTES = 5;
 
-/** For all parts that topics may share. */
+/** The most bytes of encoded events that `SharedParts` caches for reuse by other watches. */
 const KEPT_BYTES_MAX = 8 * 1024 * 1024;
 
 export interface BatchPart {
-  /** The position of its first change. */
+  /** The position in history of the first change in this part. */
   readonly place: ChangePlace;
   readonly revision: Revision;
   /** More parts of this revision follow. */
@@ -24,15 +24,15 @@ export interface BatchPart {
 
 /** The changes that were read from one revision. */
 export interface Reading {
-  /** At least one. */
+  /** The changes, all of one revision; never empty. */
   readonly changes: readonly Change[];
-  /** The revision has more changes than these. */
+  /** True if the revision has more changes than those in `changes`. */
   readonly goesOn: boolean;
 }
 
 /**
- * Each part is created when it is needed, so unused ones cost nothing. A part is complete when it has `partBytes`; a
- * single event may exceed that.
+ * Encodes the changes of a revision lazily, in parts of about `partBytes`. A part ends with the event that reaches that
+ * size, so it may be larger.
  */
 export function* partsOf(
   { changes, goesOn }: Reading,
@@ -59,9 +59,9 @@ export function* partsOf(
 }
 
 /**
- * Creates parts for one topic and watch after another. A change that is all that several of them see of a revision is
- * encoded once, and so is a list of changes that several of them get, unless it is too large for one part. Topics may
- * have thousands of different lists of the same changes, so what is kept has a limit.
+ * Caches encoded events, so that watches that get the same changes share one encoding. The cache key is the single
+ * change, or the identity of the list of changes. Lists that need more than one part are not cached. The cache has a
+ * size limit, because thousands of watched ranges may each select a different list.
  */
 export class SharedParts {
   #keptBytes = 0;

@@ -1,8 +1,8 @@
 /**
  * Finds the ranges that contain a key, among thousands, for every write. Ranges of a single key are in a map. All
  * others are in an interval tree (Cormen et al., Introduction to Algorithms, section 14.3): an AVL tree ordered by
- * start, in which each node knows the last end below it. So a key is compared with the ranges that contain it and about
- * 2 log2(n) others, however they overlap.
+ * start, in which each node stores the greatest end in its subtree. So a key is compared with the ranges that contain
+ * it and about 2 log2(n) others, however they overlap.
  *
  *   [c, f) ends by z          a search for g:  the end f of [a, f) is before g: nothing there
  *    ├─ [a, b) ends by f                       [c, f): no
@@ -17,7 +17,7 @@ interface Node<T> {
   left: Node<T> | null;
   right: Node<T> | null;
   height: number;
-  /** The last end of all ranges in this subtree; null if one of them has no end. */
+  /** The greatest end of all ranges in this subtree; null if one of them is unbounded. */
   lastEnd: string | null;
 }
 
@@ -36,7 +36,7 @@ export class RangeIndex<T> {
     this.#ranges = withItem(this.#ranges, range, item);
   }
 
-  /** `range` must be the one with which the item was added. */
+  /** Removes an item. `range` must be the range with which it was added. */
   remove(range: TextRange, item: T): void {
     if (!isOneKey(range)) {
       this.#ranges = withoutItem(this.#ranges, range, item);
@@ -57,8 +57,8 @@ export class RangeIndex<T> {
   }
 
   /**
-   * Returns the items with larger ranges that contain the key, in the order of these ranges: those behind `last`, and
-   * only so many ranges that there are `max` items or a few more.
+   * Returns the items whose range contains the key `text`, in range order, leaving out single-key ranges. For paging,
+   * the search begins after the range `last`, and stops after the range that brings the result to `max` items.
    */
   find(text: string, last: TextRange | null = null, max = Number.POSITIVE_INFINITY): readonly T[] {
     const found: T[] = [];
@@ -82,7 +82,7 @@ export function isOneKey({ start, end }: TextRange): boolean {
 
 interface Search {
   readonly text: string;
-  /** The last range that was found before. */
+  /** The search continues after this range; null to search from the beginning. */
   readonly last: TextRange | null;
   readonly max: number;
 }
@@ -94,7 +94,7 @@ function collect<T>(tree: Tree<T>, search: Search, found: T[]): void {
   const isBehind = last === null || compare(range, last) > 0;
   if (isBehind) collect(tree.left, search, found);
   if (range.start > text || found.length >= max) return;
-  // The key is before `lastEnd`.
+  // `text < lastEnd` was checked above, so a range that ends at `lastEnd` needs no further comparison.
   if (isBehind && (range.end === null || range.end === lastEnd || text < range.end))
     found.push(...tree.items);
   collect(tree.right, search, found);
@@ -123,7 +123,7 @@ function withoutItem<T>(tree: Tree<T>, range: TextRange, item: T): Tree<T> {
   return balanced(tree);
 }
 
-/** All of `left` must come before all of `right`. */
+/** Joins two trees into one. All ranges in `left` must sort before all ranges in `right`. */
 function joined<T>(left: Tree<T>, right: Tree<T>): Tree<T> {
   if (right === null) return left;
   const { first, rest } = withoutFirst(right);
@@ -139,7 +139,7 @@ function withoutFirst<T>(tree: Node<T>): { readonly first: Node<T>; readonly res
   return { first, rest: balanced(tree) };
 }
 
-/** The subtrees must be balanced, and their heights may differ by at most 2. */
+/** Restores the AVL balance at this node. Its subtrees must be balanced, and differ in height by at most 2. */
 function balanced<T>(tree: Node<T>): Node<T> {
   const { left, right } = tree;
   const lean = heightOf(left) - heightOf(right);
@@ -191,7 +191,7 @@ function compare(one: TextRange, other: TextRange): number {
   return isBefore(one.end, other.end) ? -1 : 1;
 }
 
-/** Compares two ends; null comes after all others. */
+/** Whether the range end `one` is less than `other`. null means unbounded, and is greater than every key. */
 function isBefore(one: string | null, other: string | null): boolean {
   return one !== null && (other === null || one < other);
 }

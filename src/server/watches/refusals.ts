@@ -7,8 +7,8 @@ import type { NodeLimits } from '../config/settings.ts';
 export type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;
 
 /**
- * `others` is the number of watches of the connection. `leaderless` says why there is no leader, if this is already
- * known.
+ * Returns why a new watch is refused, or null. `others` is the number of watches that the connection already has.
+ * `leaderless` is the error message if the cluster is known to have no leader.
  */
 export function refusalOf(
   { range, from }: WatchMessage,
@@ -28,7 +28,7 @@ export function refusalOf(
   return from < changes.floor ? compacted(changes) : checkRange(range, limits);
 }
 
-/** History no longer contains the changes that the watch needs next. */
+/** Returns the error for a watch whose next changes have been compacted out of history. */
 export function compacted({ floor }: ChangeLog): Refusal {
   return { code: 'COMPACTED', message: `history begins at revision ${floor}`, details: { floor } };
 }

@@ -8,11 +8,11 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Watch } from './watch.ts';
 
-/** The precision of the due times. */
+/** The due times of progress messages are rounded up to a multiple of this. */
 const STEP_MS = 100;
 /**
- * After a delay a hundred thousand watches may be due together, and would stay so. Without this limit they would take
- * 0.3 s at once.
+ * The most watches that one turn checks for a due progress message. After a pause of the process a hundred thousand may
+ * be due together, and checking them all would block the loop for 0.3 s.
  */
 const LOOKS_PER_TURN = 1_000;
 
@@ -25,7 +25,7 @@ export class Silences {
     return this.#wakeAt;
   }
 
-  /** The interval begins with the last message to the watch. */
+  /** Schedules the watch's next progress message for `progressMs` after its last message, unless one is scheduled. */
   begin(watch: Watch): void {
     if (watch.progressMs === 0 || this.#dueAt.has(watch)) return;
     const at = Math.ceil((watch.toldAt + watch.progressMs) / STEP_MS) * STEP_MS;
@@ -45,7 +45,10 @@ export class Silences {
     if (together?.size === 0) this.#due.delete(at);
   }
 
-  /** Removes and returns watches that are due and have got no message meanwhile. The rest follows in the next turns. */
+  /**
+   * Removes and returns the watches that are due for a progress message, a limited number in each call. Watches that
+   * have got a message meanwhile are rescheduled.
+   */
   over(now: Millis): readonly Watch[] {
     if (now < this.#wakeAt) return [];
     const looked: Watch[] = [];
@@ -64,7 +67,7 @@ export class Silences {
   }
 }
 
-/** Moves as many as one turn may handle. */
+/** Moves watches from `from` to `to`, until `to` has `LOOKS_PER_TURN` of them. */
 function move(from: Set<Watch>, to: Watch[]): void {
   for (const watch of from) {
     if (to.length >= LOOKS_PER_TURN) return;

@@ -8,13 +8,13 @@ import { COST_PER_CHANGE, FOLLOWERS_PER_PIECE, LOOKS_PER_PIECE } from './costs.t
 import { RangeIndex } from './range-index.ts';
 import type { Topic, Watch } from './watch.ts';
 
-/** All watched topics, each once. */
+/** The set of topics. A topic is a key range with options, shared by all watches that ask for the same. */
 export class Topics {
   readonly #byName = new Map<string, Topic>();
-  /** Only topics with followers, so a change costs nothing for the others. */
+  /** Finds topics by key. It holds only topics with up-to-date watches, so a change costs nothing for other topics. */
   readonly #index = new RangeIndex<Topic>();
 
-  /** Adds a watch to its topic. */
+  /** Returns the topic for this range and these options, creating it if needed, and counts one more watch on it. */
   enter(keys: KeyRange, filter: WatchFilter, previous: boolean): Topic {
     const range = textRange(keys);
     const name = topicName(range, filter, previous);
@@ -36,7 +36,7 @@ export class Topics {
     topic.followers.add(watch);
   }
 
-  /** The watch need not be a follower. */
+  /** Stops sending new changes to the watch as they are applied. Does nothing if it was not receiving them. */
   unfollow(watch: Watch): void {
     const { topic } = watch;
     if (topic.followers.delete(watch) && topic.followers.size === 0) this.#index.remove(topic.range, topic);
@@ -49,14 +49,14 @@ export class Topics {
     if (topic.watches === 0) this.#byName.delete(topic.name);
   }
 
-  /** Whether a follower watches this key. */
+  /** Whether any up-to-date watch covers this key. */
   isFollowed(text: string): boolean {
     return this.#index.has(text);
   }
 
   /**
-   * Returns each topic with the changes of a revision that its followers get. Topics that get the same changes have the
-   * same list. The topics may change between two steps: those that are entered meanwhile may be missing.
+   * Yields each topic that has up-to-date watches, with the changes of one revision that match it. Topics that match
+   * the same changes share one array. A topic that is added during the iteration may be missed.
    */
   *followed(changes: readonly Change[]): Generator<readonly [Topic, readonly Change[]]> {
     const pick = new ChangesInRange(changes);
@@ -68,7 +68,7 @@ export class Topics {
     }
   }
 
-  /** Returns the topics that contain the key, and not the previous key. */
+  /** Yields the topics whose range contains the key `text` but not the smaller key `previous`. */
   *#around(text: string, previous: string | undefined): Generator<Topic> {
     yield* this.#index.at(text);
     let after: TextRange | null = previous === undefined ? null : { start: previous, end: null };
@@ -81,9 +81,9 @@ export class Topics {
   }
 }
 
-/** Changes of one revision, which has each key once. */
+/** Selects the changes of one revision that fall into a topic's range. A revision changes each key at most once. */
 class ChangesInRange {
-  /** By key. */
+  /** The changes, sorted by key. */
   readonly sorted: readonly Change[];
   readonly #lists = new Map<string, readonly Change[]>();
 
@@ -91,7 +91,10 @@ class ChangesInRange {
     this.sorted = changes.toSorted((one, other) => (one.text < other.text ? -1 : 1));
   }
 
-  /** Returns the changes for a topic whose range begins after all changes before `first`, in their order. */
+  /**
+   * Returns the changes that match the topic, in commit order. `first` is the index in `sorted` of the first change in
+   * the topic's range.
+   */
   from(first: number, topic: Topic): readonly Change[] {
     const end = this.#endOf(topic.range, first);
     const name = `${topic.filter} ${first} ${end}`;
@@ -118,9 +121,9 @@ class ChangesInRange {
 }
 
 /**
- * Returns the same name for watches with the same range and options. It is at most two keys long and has no escapes: V8
- * hashes a string of more than 16,383 characters by its length alone, so that each access to a map would compare it
- * with all others.
+ * Returns the map key of a topic, equal for watches with the same range and options. The range is not escaped, to keep
+ * the string short: V8 hashes a string of more than 16,383 characters by its length alone, which would make each lookup
+ * a linear search.
  */
 export function topicName({ start, end }: TextRange, filter: WatchFilter, previous: boolean): string {
   return `${filter} ${previous} ${start.length} ${start}${end ?? ''}`;
@@ -135,7 +138,7 @@ interface Piece {
   readonly readings: Iterable<Reading>;
   readonly next: ChangePlace;
   readonly held: ChangePlace | null;
-  /** The cost of reading it. */
+  /** The work of reading this piece from history, in the units of `COST_PER_TURN` (about 0.05 µs). */
   readonly cost: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The changes that followers have not got yet. Each is examined once for all followers, in the turn in which it is
- * applied. A large revision is examined over several turns, and later changes wait.
+ * Tracks the applied changes that up-to-date watches have not been sent yet. Each change is examined once for all of
+ * them, normally in the turn that applies it. A large revision takes several turns, and later changes wait.
  *
  *   ──── sent ────│──── examined: topics found ────│──── rest of the same revision ────│ later ones │ end
  */
@@ -21,17 +21,20 @@ export class Untold {
     this.#next = changes.end;
   }
 
-  /** Followers have all changes before this position. */
+  /** Up-to-date watches have been sent all changes before this position in history. */
   get begin(): ChangePlace {
     return this.#begin;
   }
 
-  /** Changes are left over from the last turn. */
+  /** True if the last turn did not finish sending the new changes to the up-to-date watches. */
   get isThere(): boolean {
     return this.#isThere;
   }
 
-  /** Returns the next changes. `begin` moves on when all of them were taken, which may last several turns. */
+  /**
+   * Yields the unsent changes to watched keys, grouped by revision. `begin` advances only after the caller has consumed
+   * them, which may take several turns.
+   */
   *take(isFollowed: (text: string) => boolean): Generator<Reading> {
     let cost = 0;
     this.#isThere = this.#next < this.#changes.end;
@@ -49,7 +52,7 @@ export class Untold {
     this.#isThere = this.#next < this.#changes.end;
   }
 
-  /** There are no followers, so all changes are skipped. */
+  /** Marks all changes as sent. Called when there are no watches. */
   skip(): void {
     this.#begin = this.#changes.end;
     this.#next = this.#begin;

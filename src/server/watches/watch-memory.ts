@@ -10,13 +10,16 @@ import { watchBytesMax } from '../config/memory.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { Refusal } from '../reads/query-limits.ts';
 
-/** The size of a watch without its range. */
+/** The estimated memory of one watch, without the keys of its range. */
 const WATCH_BYTES = 1_400;
-/** A range is stored in an index and in the name of its topic. */
+/** How many copies of a watch's range are in memory: one in the range index, and one in the name of its topic. */
 const COPIES = 2;
-/** The average size of the ranges on one connection. */
+/** The ranges that one connection watches may total this many bytes times `watchesPerConnectionMax`. */
 const RANGE_BYTES_ON_AVERAGE = 1024;
-/** One caller may use this many times as much as it leaves to others, and times its weight: usually three quarters. */
+/**
+ * The ratio of the watch memory that one caller may use to what it must leave for others. It is multiplied by the
+ * caller's weight. With weight 1 a caller may use three quarters.
+ */
 const TIMES_LEFT = 3;
 
 interface Connection {
@@ -35,7 +38,7 @@ export class WatchMemory {
     this.#limits = limits;
   }
 
-  /** Returns why there is no room for another watch. */
+  /** Returns the error if another watch on `range` would exceed a memory limit, or null if it fits. */
   refusalOf({ connection, caller }: Sender, range: KeyRange): Refusal | null {
     const rangeBytes = rangeBytesOf(range);
     const ownMax = this.#limits.watchesPerConnectionMax * RANGE_BYTES_ON_AVERAGE;
@@ -61,7 +64,7 @@ export class WatchMemory {
     this.#count(caller, heldBytes(rangeBytesOf(range)));
   }
 
-  /** Removes a watch that was added with these bytes. */
+  /** Releases the memory counted for a watch. `rangeBytes` is the size of its range when it was added. */
   remove(connection: ConnectionId, rangeBytes: number): void {
     const own = this.#connections.get(connection);
     if (own === undefined) return;

@@ -12,9 +12,9 @@ export interface Topic {
   readonly range: TextRange;
   readonly filter: WatchFilter;
   readonly previous: boolean;
-  /** Watches that have got all changes so far. */
+  /** The topic's up-to-date watches. They are sent each new change as soon as it is applied. */
   readonly followers: Set<Watch>;
-  /** The number of all watches, including those that are behind. */
+  /** The number of watches on this topic, including those that are catching up from history. */
   watches: number;
 }
 
@@ -32,17 +32,19 @@ export interface Watch {
   /** The size of the range in the request. */
   readonly rangeBytes: number;
   readonly from: Revision;
-  /** 0 means that there are no progress messages. */
+  /** An idle watch gets a progress message after this long; 0 disables these messages. */
   readonly progressMs: Millis;
-  /** In bytes; below 0 after a message that was larger than the rest. */
+  /**
+   * The bytes that may still be sent before the client grants more. Negative if the last message exceeded the credit.
+   */
   credit: number;
   at: ChangePlace | null;
   /**
-   * The last matching change of a revision that continues at `at`. It is held back until it is known whether another
-   * one follows.
+   * While a revision is read in pieces: the position of its last matching change so far. That change is held back until
+   * it is known whether more follow, because each message says whether it completes the revision.
    */
   held: ChangePlace | null;
-  /** The client waits for a progress message. */
+  /** True if the client has requested a progress message and has not got it yet. */
   isAsked: boolean;
   /** When the watch got its last message. */
   toldAt: Millis;

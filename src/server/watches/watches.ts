@@ -3,7 +3,7 @@
  *
  *   history   front ─────────────── a watch that is behind ─────────────── end
  *                                     │ gets a limited piece in each turn,    │ followers: each change is examined once
- *                                     │ in rotation with the others           │ for all of them, right after it is applied
+ *                                     │ in rotation with the others           │ for all of them, once it is applied
  *                                     └──────────── at the end ──────────────►│
  *                                     ◄─────────── without credit ────────────┘
  *
@@ -38,11 +38,11 @@ import { byConnection, WatchTable } from './watch-table.ts';
 /** Returns why the caller of a connection may not watch these keys, or null if it may. */
 type DenialOf = (connection: ConnectionId, keys: TextRange) => Refusal | null;
 
-/** Followers that get the same changes, which the message to each connection has once. */
+/** Up-to-date watches that get the same changes. One message to each connection serves all of them. */
 interface Audience {
   readonly changes: readonly Change[];
   readonly previous: boolean;
-  /** False if the revision was too large to be read at once. Its followers are then treated as behind. */
+  /** False if the revision was too large to be read at once. The watches then catch up from history instead. */
   readonly isWhole: boolean;
   readonly watches: Watch[];
 }
@@ -73,21 +73,21 @@ export class Watches {
   readonly #topics = new Topics();
   readonly #table = new WatchTable();
   readonly #memory: WatchMemory;
-  /** Watches with credit. The one whose turn is next comes first. */
+  /** The watches that are catching up from history and have credit, in the order in which they are served. */
   readonly #behind = new Set<Watch>();
   readonly #slow = new Set<ConnectionId>();
   readonly #untold: Untold;
-  /** The followers that are being told the last changes; null if all of them were. */
+  /** The paused work of sending new changes to up-to-date watches, resumed in the next turn; null if there is none. */
   #telling: Generator<number, void> | null = null;
   /** The time of this turn. */
   #now: Millis = 0;
   readonly #silences = new Silences();
-  /** Followers whose clients wait for a progress message. */
+  /** Up-to-date watches whose clients have requested a progress message. */
   readonly #asked = new Set<Watch>();
   readonly #turnBytes = new TurnBytes(costs.BYTES_PER_TURN);
-  /** Watches to check again. */
+  /** The watches whose access rights are still to be rechecked after a change of the rules; null if there are none. */
   #unchecked: Iterator<Watch> | null = null;
-  /** No watch that is behind can get anything before `lookAgain`. */
+  /** True if all watches that are catching up are blocked by the memory limit for answers. `lookAgain` resets it. */
   #isHeldBack = false;
 
   constructor({ view, machine, ports, limits, denialOf = () => null }: WatchesParts) {
@@ -108,7 +108,9 @@ export class Watches {
     return this.#table.find(connection, id) !== undefined;
   }
 
-  /** Followers have not got the changes from here on, so history must keep them. */
+  /**
+   * The position of the first change that up-to-date watches have not been sent. History must be kept from there on.
+   */
   get told(): ChangePlace {
     return this.#untold.begin;
   }
@@ -118,7 +120,10 @@ export class Watches {
     return hasWork || (this.#behind.size > 0 && !this.#isHeldBack) ? 0 : this.#silences.wakeAt;
   }
 
-  /** Called between two turns. `leaderless` says why there is no leader, if this is already known. */
+  /**
+   * Opens a watch, or sends the client a refusal. `leaderless` is the error message if the cluster is known to have no
+   * leader. Called between two turns.
+   */
   open(sender: Sender, message: WatchMessage, leaderless: string | null, now: Millis): void {
     const { connection, caller } = sender;
     const { id, from, progressMs, creditBytes: credit } = message;
@@ -155,7 +160,9 @@ export class Watches {
     this.#place(watch);
   }
 
-  /** Puts the watch among the followers, those that are behind, or those without credit. */
+  /**
+   * Registers the watch for new changes if it is up to date, or else queues it to catch up if it may be sent anything.
+   */
   #place(watch: Watch): void {
     if (watch.at === null) {
       this.#topics.follow(watch);
@@ -167,7 +174,7 @@ export class Watches {
     }
   }
 
-  /** Clients have taken some of their messages. */
+  /** Called when clients have read buffered messages, so that watches blocked by the memory limit are tried again. */
   lookAgain(): void {
     this.#isHeldBack = false;
   }
@@ -176,14 +183,16 @@ export class Watches {
     return credit > 0 && !this.#slow.has(connection);
   }
 
-  /** While a client does not take its messages, its watches get nothing, whatever credit they have. */
+  /**
+   * Records whether a connection has backpressure. While it does, its watches get nothing, whatever credit they have.
+   */
   isSlow(connection: ConnectionId, isSlow: boolean): void {
     if (isSlow) this.#slow.add(connection);
     else this.#slow.delete(connection);
     for (const watch of this.#table.of(connection)) this.#place(watch);
   }
 
-  /** Returns false if there is no such watch. */
+  /** Removes a watch. Returns false if there is no such watch. */
   cancel(connection: ConnectionId, id: RequestId): boolean {
     const watch = this.#table.find(connection, id);
     if (watch !== undefined) this.#remove(watch);
@@ -243,7 +252,7 @@ export class Watches {
     this.#ports.toClient(connection, clientFailure(this.#view, id, code, message, 'not-applied', details));
   }
 
-  /** Called after all possible entries were applied. */
+  /** Sends changes and progress messages to the watches. Called once a turn, after the turn's entries were applied. */
   turn(now: Millis): void {
     this.#checkSome();
     this.#turnBytes.begin();
@@ -252,7 +261,7 @@ export class Watches {
     this.#tellProgress(now);
   }
 
-  /** Continues where the last turn has stopped. */
+  /** Sends new changes to up-to-date watches, within the turn's budget. Resumes where the last turn stopped. */
   #tellFollowers(now: Millis): void {
     this.#now = now;
     if (this.count === 0) {
@@ -270,7 +279,10 @@ export class Watches {
     }
   }
 
-  /** Pauses with the cost of each piece. Watches may come and go meanwhile. */
+  /**
+   * Sends new changes to up-to-date watches. Yields the work done after each group of watches, so that the caller can
+   * pause. Watches may be added or removed during a pause.
+   */
   *#tellNew(): Generator<number, void> {
     const isFollowed = (text: string): boolean => this.#topics.isFollowed(text);
     for (const reading of this.#untold.take(isFollowed)) yield* this.#tellRevision(reading);
@@ -280,7 +292,7 @@ export class Watches {
     const shared = new SharedParts();
     let audience: Audience | null = null;
     for (const [topic, told] of this.#topics.followed(changes)) {
-      // A key changes at most once in a revision.
+      // A watch on a single key has all it needs even from a partly read revision, which changes a key at most once.
       const isWhole = !goesOn || isOneKey(topic.range);
       for (const watch of topic.followers) {
         if (audience === null || !isFor(audience, told, topic.previous, isWhole)) {
@@ -293,7 +305,10 @@ export class Watches {
     if (audience !== null) yield this.#tellAudience(audience, shared);
   }
 
-  /** Returns the cost. */
+  /**
+   * Sends the changes to a group of up-to-date watches; those that cannot receive them now catch up from history later.
+   * Returns the work done, in the units of `COST_PER_TURN`.
+   */
   #tellAudience({ changes, previous, isWhole, watches }: Audience, shared: SharedParts): number {
     const missed = this.#machine.revision - (changes[0]?.revision ?? 0);
     const isLate = !isWhole || missed > costs.REVISIONS_UNTOLD_MAX;
@@ -312,7 +327,7 @@ export class Watches {
         const isReached = this.#turnBytes.allows(connection);
         const told: Watch[] = [];
         for (const watch of all) {
-          // It may have been left behind with an earlier part.
+          // Skip a watch that has fallen behind, perhaps at an earlier part, or that starts at a later revision.
           if (watch.at !== null || watch.from > part.revision) continue;
           if (isReached && this.#mayHear(watch) && this.#hasRoomFor(watch)) told.push(watch);
           else this.#leaveBehind(watch, part.place);
@@ -335,7 +350,7 @@ export class Watches {
     this.#place(watch);
   }
 
-  /** Sends a single message for any number of watches. Returns the cost. */
+  /** Sends one message for several watches of a connection. Returns the work done, in the units of `COST_PER_TURN`. */
   #send(connection: ConnectionId, watches: readonly Watch[], part: BatchPart, now: Millis): number {
     const { revision, events, more } = part;
     for (const watch of watches) {
@@ -354,7 +369,7 @@ export class Watches {
     const shared = new SharedParts();
     let cost = 0;
     let isHeldBack = true;
-    // A watch that is added again comes last, and this loop visits it again.
+    // Round-robin: a served watch that is still behind is re-added at the end of the set, so the loop visits it again.
     for (const watch of this.#behind) {
       if (cost >= costs.COST_PER_TURN) return;
       cost += 1;
@@ -367,12 +382,17 @@ export class Watches {
     this.#isHeldBack = isHeldBack;
   }
 
-  /** It has everything, and becomes a follower once the others have it, too. Before that it would get changes twice. */
+  /**
+   * Whether the watch has caught up, but must wait until the up-to-date watches have been sent all changes too. If it
+   * joined them earlier, it would get some changes twice.
+   */
   #waitsForOthers({ at, held }: Watch): boolean {
     return this.#untold.isThere && held === null && at === this.#machine.changes.end;
   }
 
-  /** Returns the cost. */
+  /**
+   * Sends the next piece of history to a watch that is behind. Returns the work done, in the units of `COST_PER_TURN`.
+   */
   #serve(watch: Watch, shared: SharedParts, now: Millis): number {
     const { changes } = this.#machine;
     const { topic, at, held } = watch;
@@ -390,7 +410,10 @@ export class Watches {
     return read.cost + bytes / costs.BYTES_PER_LOOK;
   }
 
-  /** `next` is where the watch continues if not everything was sent. */
+  /**
+   * Sends changes to the watch until a limit is reached. Returns the bytes sent, and as `next` the position of the
+   * first unsent change, or null if all were sent.
+   */
   #sendPiece(
     watch: Watch,
     readings: Iterable<Reading>,
@@ -416,7 +439,7 @@ export class Watches {
   #tellProgress(now: Millis): void {
     if (this.#untold.isThere) return;
     for (const watch of this.#asked) {
-      // It is added again when it may continue.
+      // A watch that cannot be sent its progress now is added again by `#place` when it can.
       this.#asked.delete(watch);
       if (watch.at === null && this.#mayHear(watch)) this.#tellProgressOf(watch, now);
     }
