@@ -11,28 +11,33 @@ export interface ApplierOptions {
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
   /**
-   * The budget of a turn, in steps of about 2 µs. Writes take steps, and so does the work that an entry leaves for
-   * `StateMachine.advance`.
+   * The most work for applying entries in one turn, in steps of about 2 µs. Both the writes themselves and the deferred
+   * work in `StateMachine.advance` count.
    */
   readonly stepsPerTurn: number;
   readonly tap?: LoopTap;
 }
 
 /**
- * How long a restart takes to read an entry again, and to apply each of its writes (Node 20, docs/limits.md). These are
- * constants and not measurements, so that all nodes of a cluster make their snapshots at the same entries.
+ * The estimated time that a restart needs to replay one entry, and each write in it (Node 20, docs/limits.md). These
+ * are constants and not measurements, so that all nodes of a cluster make their snapshots at the same entries.
  */
 const REPLAY_MS_PER_ENTRY = 0.025;
 const REPLAY_MS_PER_WRITE = 0.007;
-/** A put takes about 4 µs, and so does each step of a transaction. */
+/**
+ * The cost of one write, in steps of about 2 µs. A put takes about 4 µs, and so does each operation of a transaction.
+ */
 const STEPS_PER_WRITE = 2;
 /**
- * At least this share of the waiting entries is applied in each turn. So a node that is slower than its leader takes
- * larger pieces. At eight windows of waiting entries the leader sends no more, because it gets one acknowledgement a
- * turn.
+ * At least this share of the waiting entries is applied in each turn, even beyond the turn's budget. This bounds the
+ * backlog of a slow follower at eight replication windows, because the leader sends at most one window for each
+ * acknowledgement, and the follower acknowledges once a turn.
  */
 const SHARE_MIN = 1 / 8;
-/** In cluster time. States are compared after the first entry of each such interval (integrity/state-comparison.ts). */
+/**
+ * The interval, in cluster time, at which nodes compare their states. The digest is taken after the first entry of each
+ * interval (integrity/state-comparison.ts).
+ */
 const COMPARED_EVERY_MS = 1_000;
 
 /** An entry that the state machine has begun to apply. */
@@ -63,9 +68,9 @@ export class Applier {
   readonly #options: ApplierOptions;
   #waiting: readonly Entry[] = [];
   #applied: Position;
-  /** The last entry, until all of its replies are delivered. */
+  /** The entry that was begun last; null once all of its replies are delivered. */
   #begun: Begun | null = null;
-  /** The last entry is applied, but `applied` was not called for it yet. */
+  /** True from the start of an entry until `ports.applied` has been called for it. */
   #isFresh = false;
   #bytes = 0;
   #replayMs = 0;
@@ -90,27 +95,27 @@ export class Applier {
     return this.#applied;
   }
 
-  /** Whether another turn is needed, with or without new entries. */
+  /** Whether entries are waiting or partly applied, so that the loop must run another turn. */
   get isBehind(): boolean {
     return this.#isFresh || this.#waiting.length > 0;
   }
 
-  /** The size of all entries that were applied here. */
+  /** The total size in bytes of the entries that this applier has applied. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** The estimated time in which a restart would apply these entries again. */
+  /** The estimated time that a restart would need to replay the entries that this applier has applied. */
   get replayMs(): Millis {
     return this.#replayMs;
   }
 
-  /** The size of the waiting entries. */
+  /** The total size in bytes of the committed entries that wait to be applied. */
   get waitingBytes(): number {
     return this.#waiting.reduce((sum, entry) => sum + (entry.kind === 'command' ? entry.data.length : 0), 0);
   }
 
-  /** Only queues the entries, because the state must not change at the moment. */
+  /** Queues committed entries without applying them. Used while a long read needs the state to stay unchanged. */
   wait(entries: readonly Entry[]): void {
     if (entries.length > 0) this.#waiting = [...this.#waiting, ...entries];
   }
@@ -131,11 +136,11 @@ export class Applier {
       stepsLeft -= STEPS_PER_WRITE * this.#take(entry);
     }
     this.#waiting = waiting.slice(taken);
-    // A node that catches up applies many seconds at once. Only the last digest is reported.
+    // Report only the last digest: a node that is catching up applies many seconds of cluster time in one call.
     if (digest !== null) this.#ports.digested(digest.at, digest.digest);
   }
 
-  /** Returns the number of writes in the entry. */
+  /** Begins to apply the entry. Returns the number of writes in it. */
   #take(entry: Entry): number {
     const { clusterTimeMs, requests } = entry.kind === 'command' ? decodeEnvelope(entry.data) : NOTHING;
     this.#writes.begin(entry);
@@ -145,7 +150,7 @@ export class Applier {
     this.#begun = { requestCount: requests.length, replies, answered: 0 };
     if (entry.kind === 'command') this.#bytes += entry.data.length;
     this.#options.tap?.applied(entry);
-    // Copied, because a reference to the entry would keep its data in memory.
+    // Copy the position, because a reference to the entry would keep its data in memory.
     this.#applied = { index: entry.index, term: entry.term };
     this.#isFresh = true;
     this.#stamped = secondOf(clusterTimeMs);
@@ -168,7 +173,10 @@ export class Applier {
     this.#writes.applied();
   }
 
-  /** Reports that the entry is applied. Returns true if it is the first entry of a second. */
+  /**
+   * Reports that the current entry is fully applied. Returns true if it is the first entry in a new second of cluster
+   * time, after which the state digest is compared.
+   */
   #isWhole(): boolean {
     this.#isFresh = false;
     this.#ports.applied();
@@ -178,7 +186,10 @@ export class Applier {
   }
 }
 
-/** Each lease or session in a renewal takes about as long as a write. The end of leases is counted in steps instead. */
+/**
+ * Returns how many writes the operation counts as. Each lease or session in a renewal takes about as long as a write. A
+ * lease expiry counts as one, because `StateMachine.advance` accounts for its work.
+ */
 function writesIn(operation: Operation): number {
   if (operation.type === 'txn') return operation.do.length;
   return 'ids' in operation && operation.type !== 'leaseExpire' ? operation.ids.length : 1;

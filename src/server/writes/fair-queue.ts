@@ -4,23 +4,26 @@
  * robin, Shreedhar and Varghese 1995). So a caller with many requests or connections delays only itself.
  *
  *   caller a   a1 a2 a3, of 1 MiB each                     a1 is taken in the 16th turn of its caller, a2 in the 32nd
- *   caller b   b1 on one connection, b2 on another one     b1 is taken in the next turn of its caller, b2 in the one after
+ *   caller b   b1 on one connection, b2 on another one     b1 is taken in the next turn of its caller, b2 a turn later
  *
  * `take` is called in each turn of the loop. Its cost depends on the items that are taken or new, not on those that
  * wait.
  */
 export interface FairQueueOptions<T> {
   readonly callerOf: (item: T) => unknown;
-  /** The number of turns in a row that the caller of the item gets. */
+  /** Returns how many consecutive round-robin turns the item's caller gets. */
   readonly weightOf: (item: T) => number;
-  /** The connection, or another object whose items must stay in order. */
+  /** Returns the item's owner, such as its connection. Items of one owner stay in order. */
   readonly ownerOf: (item: T) => unknown;
   readonly bytesOf: (item: T) => number;
-  /** The item needs no room, and waits only for earlier items of its owner. This must not change while it waits. */
+  /**
+   * Whether the item has priority: it ignores the byte limit of `take`, and waits only for earlier items of its owner.
+   * The result must not change while the item is queued.
+   */
   readonly goesAhead: (item: T) => boolean;
   /**
-   * Nobody waits for the item any more. The queue discovers this when it scans all items. Until then, priority items of
-   * the same owner wait behind it.
+   * Whether the item is obsolete, such as a request that has timed out. The queue drops such items when it scans them.
+   * Until then, priority items of the same owner may wait behind them.
    */
   readonly isOver: (item: T) => boolean;
   /** Whether the item must be taken together with the one before it, whatever its size. */
@@ -31,11 +34,11 @@ export interface FairQueueOptions<T> {
 interface Group<T> {
   readonly caller: unknown;
   readonly weight: number;
-  /** The turns before the next caller's. */
+  /** How many more round-robin turns this caller gets before the next caller is served. */
   turnsLeft: number;
-  /** By owner; none of them is empty. */
+  /** The caller's queues, one for each owner (connection). None of them is empty. */
   readonly lines: Map<unknown, Line<T>>;
-  /** The same queues in the order of their turns. Some may be empty by now. */
+  /** The caller's queues in round-robin order. May include queues that have become empty. */
   turns: Rotation<Line<T>>;
 }
 
@@ -43,21 +46,24 @@ interface Line<T> {
   readonly group: Group<T>;
   readonly owner: unknown;
   items: T[];
-  /** The unused bytes of earlier turns. */
+  /** The deficit counter: the bytes that this queue was granted in earlier round-robin turns and has not used. */
   creditBytes: number;
 }
 
 const TURN_BYTES = 64 * 1024;
-/** Each call of `take` counts as this many new items, so that the queue is scanned even if nothing moves. */
+/**
+ * Each call of `take` counts as this many new items towards the next scan for obsolete items, so that scans happen even
+ * if no items arrive.
+ */
 const LOOKS_PER_TAKE = 64;
 
 export class FairQueue<T> {
   readonly #options: FairQueueOptions<T>;
   /** New items that are not in a queue yet. */
   #fresh: T[] = [];
-  /** By caller; each has at least one queue. */
+  /** The group of queues of each caller. Every group has at least one queue. */
   readonly #groups = new Map<unknown, Group<T>>();
-  /** The same groups in the order of their turns. Some may be empty by now. */
+  /** The callers' groups in round-robin order. May include groups that have become empty. */
   #turns = new Rotation<Group<T>>();
   /**
    * Queues whose first item has changed since the last `take`, in the order of their turns. Only these can begin with a
@@ -65,14 +71,16 @@ export class FairQueue<T> {
    */
   #changed = new Set<Line<T>>();
   #length = 0;
-  /** The number of new items since the last scan. The next scan is due when half of the items are new. */
+  /**
+   * The number of items added since the last scan for obsolete items. A scan is due when it reaches half the length.
+   */
   #news = 0;
 
   constructor(options: FairQueueOptions<T>) {
     this.#options = options;
   }
 
-  /** Includes items that nobody waits for any more. */
+  /** The number of queued items, including obsolete ones that have not been dropped yet. */
   get length(): number {
     return this.#length;
   }
@@ -87,8 +95,8 @@ export class FairQueue<T> {
   }
 
   /**
-   * Returns all priority items, and others up to `roomBytes`. The last one may exceed the room; without any room there
-   * is none.
+   * Removes and returns the priority items at the head of each queue, and other items up to `roomBytes` in total. The
+   * last item may exceed that limit. If `roomBytes` is 0 or less, only priority items are returned.
    */
   take(roomBytes: number): readonly T[] {
     if (this.#length === 0) return [];
@@ -186,7 +194,7 @@ export class FairQueue<T> {
     this.#changed.add(line);
   }
 
-  /** Removes the items that nobody waits for. */
+  /** Drops all obsolete items (`isOver`), and the queues that become empty. */
   #lookThrough(): void {
     const { isOver } = this.#options;
     const lines = this.#inTurn();
@@ -211,7 +219,10 @@ export class FairQueue<T> {
     return this.#turns.all.flatMap(({ turns }) => turns.all).filter(({ items }) => items.length > 0);
   }
 
-  /** Takes items of the first caller for one turn. Then the connection goes to the end, and so does the caller after its last turn. */
+  /**
+   * Takes the items of one round-robin turn from the first caller's first queue. That queue then moves to the back, and
+   * so does the caller if it has used up its turns.
+   */
   #nextTurn(roomBytes: number): readonly T[] {
     const { isOver, bytesOf, goesWith } = this.#options;
     const group = this.#turns.first;
@@ -245,7 +256,7 @@ export class FairQueue<T> {
     this.#length -= count;
     const [next] = line.items;
     if (next !== undefined) {
-      // If the turn ended because there was no room, the rest is not saved for later turns.
+      // Cap the credit at the size of the next item, so that it does not pile up while there is no room.
       line.creditBytes = Math.min(line.creditBytes, bytesOf(next));
       this.#standLast(line);
     } else {
@@ -256,7 +267,7 @@ export class FairQueue<T> {
   }
 }
 
-/** A queue for turns. `shift` costs the same however many items wait. */
+/** A FIFO queue for round-robin scheduling. `shift` takes amortized constant time. */
 class Rotation<T> {
   #items: T[];
   #shifted = 0;
@@ -277,7 +288,10 @@ class Rotation<T> {
     this.#items.push(item);
   }
 
-  /** Deletes shifted items when they are half of all. Deleting each at once would move all others each time. */
+  /**
+   * Removes and returns the first item. The array is compacted only when half of it is consumed, to avoid moving all
+   * items at each call.
+   */
   shift(): T | undefined {
     const item = this.#items[this.#shifted];
     this.#shifted += 1;

@@ -1,6 +1,6 @@
 /**
  * Forwards writes of this node's clients to the leader, in batches. The leader answers a batch when all of its writes
- * are in the log. The amount without an answer is limited, because heartbeats and votes use the same connection.
+ * are in the log. The bytes of unanswered batches are limited, because heartbeats and votes use the same connection.
  */
 import { weightOf } from '../../kv/contract/caller.ts';
 import { PassingMap } from '../../kv/tables/passing-map.ts';
@@ -11,7 +11,10 @@ import type { LoopPorts } from '../contract/loop-io.ts';
 import type { WriteRequest } from '../contract/requests.ts';
 import { asForwardBatches, callerOf, forwardedBytes, type WritePathOptions } from './write-batches.ts';
 
-/** A quarter of the amount at which a connection drops append messages (transport/link-tuning.ts). */
+/**
+ * The most bytes of forwarded writes that may be unanswered by one leader. It is a quarter of the backlog at which a
+ * connection drops append messages (transport/link-tuning.ts).
+ */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
 
 interface Batch {
@@ -36,13 +39,15 @@ export class Forwarding {
   });
   readonly #batches = new PassingMap<Batch>();
   /**
-   * The bytes without an answer for each leader. A former leader may never answer, and its connection is a different
-   * one.
+   * The bytes of unanswered batches, for each peer. They are counted separately so that a former leader that never
+   * answers does not block forwarding to the new one.
    */
   readonly #owed = new Map<MemberId, number>();
   #nextBatch: number;
 
-  /** `firstBatch` comes from LeaderView. */
+  /**
+   * `firstBatch` is the number of the first batch. It must exceed the numbers that earlier cores used (`LeaderView`).
+   */
   constructor(ports: Pick<LoopPorts, 'toPeer' | 'explain'>, options: ForwardingOptions, firstBatch: number) {
     this.#nextBatch = firstBatch;
     this.#ports = ports;
@@ -58,7 +63,7 @@ export class Forwarding {
     this.#waiting.push(request);
   }
 
-  /** Call this when there is no leader to forward to. */
+  /** Removes and returns the writes that are not forwarded yet. Call this when there is no leader to forward to. */
   takeWaiting(): readonly WriteRequest[] {
     return this.#waiting.takeAll();
   }
@@ -84,13 +89,13 @@ export class Forwarding {
     this.#owed.set(leader, (this.#owed.get(leader) ?? 0) + bytes);
   }
 
-  /** Returns the writes of the batch, or null if this peer has no such batch to answer. */
+  /** Marks a batch as answered and returns its writes, or null if no such batch is open with this peer. */
   answered(peer: MemberId, batch: number): readonly WriteRequest[] | null {
     const sent = this.#batches.get(batch);
     return sent === undefined || sent.peer !== peer ? null : this.#close(batch, sent);
   }
 
-  /** Returns all writes that this peer will never answer. */
+  /** Closes the unanswered batches of a disconnected peer, and returns their writes. */
   lost(peer: MemberId): readonly WriteRequest[] {
     return this.#batches
       .entries()

@@ -1,7 +1,8 @@
 /**
  * Writes that affect many keys: deletions of ranges or of a lease's keys, and transactions that compare or read ranges.
- * They are a few bytes in the log, but may take seconds to apply, and everything else waits for them. So the next one
- * takes its turn among the requests that have arrived meanwhile.
+ * They are a few bytes in the log, but may take seconds to apply, and everything else waits for them. So until such a
+ * write is applied, the leader holds back all writes without priority. The next long write then competes in the fair
+ * queue with the requests that have arrived meanwhile.
  */
 import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -12,11 +13,14 @@ import { KIND } from '../../wire/operation-kinds.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Proposal } from './proposal.ts';
 
-/** In the fair queue each key counts as this many bytes. */
+/** In the fair queue, each key that a write affects counts as this many bytes. */
 const BYTES_PER_KEY = 1_024;
-/** With more keys the request has to wait for all of its caller's turns anyway. */
+/**
+ * The most keys that are counted towards a write's cost in the fair queue. At this cost it already waits for many turns
+ * of the other callers.
+ */
 const COUNTED_KEYS_MAX = 4_096;
-/** This many keys take a fraction of a millisecond. */
+/** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */
 const FEW_KEYS = 64;
 
 export function costBytes({ encoded, keys }: Pick<Proposal, 'encoded' | 'keys'>): number {
@@ -49,7 +53,7 @@ function hasRange(step: Operation | TxnStep): boolean {
 export class LongWrites {
   readonly #machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'keysOf'>;
   readonly #view: LeaderView;
-  /** The last entry that may take long. */
+  /** The position of the last entry that this leader has appended with a write that affects many keys. */
   #last: Position = { term: 0, index: 0 };
 
   constructor(machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'keysOf'>, view: LeaderView) {
@@ -67,7 +71,10 @@ export class LongWrites {
     if (proposals.some(takesLong)) this.#last = { term, index };
   }
 
-  /** A long write is in this leader's log or is being applied. Entries of an earlier term may have been overwritten. */
+  /**
+   * Whether a write that affects many keys is being applied, or waits in the log. One from an earlier term is not
+   * waited for, because it may have been overwritten.
+   */
   get isUnderWay(): boolean {
     const { term, index } = this.#last;
     const isInLog = term === this.#view.term && index > this.#machine.appliedIndex;

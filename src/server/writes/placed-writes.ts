@@ -3,10 +3,10 @@
  * term). From here on only the log decides their outcome:
  *
  *   applied with that term              the client gets the reply
- *   applied with another term           lost: no log that can still be elected has the entry, so the write may be proposed again
- *   a later term is applied before it   also lost: a log with this entry would have an older entry there too (Log Matching)
- *   a later term names a new position   not decided: that leader may fail before it commits, and a node with the older entry may
- *                                       still be elected (Raft paper, section 5.4.2 and figure 8)
+ *   applied with another term           lost: the entry can never be committed, so the write may be proposed again
+ *   a later term is applied before it   also lost: terms never decrease along a log, so the entry cannot follow it
+ *   a later term names a new position   not decided: that leader may fail before it commits, and a node with the older
+ *                                       entry may still be elected (Raft paper, section 5.4.2 and figure 8)
  */
 import type { Reply } from '../../kv/contract/operation.ts';
 import { PassingMap } from '../../kv/tables/passing-map.ts';
@@ -14,12 +14,12 @@ import type { LogIndex, MemberId, Position, Term } from '../../raft/contract/typ
 import type { WriteRequest } from '../contract/requests.ts';
 import { LOOK_THROUGH_MIN } from '../contract/waiting-list.ts';
 
-/** By position in the entry. */
+/** The writes that wait for one log entry, by their ordinal within that entry. */
 type Waiters = Map<number, WriteRequest>;
 
 interface Place {
   readonly term: Term;
-  /** The leader that named the position; null for this node itself. */
+  /** The leader that reported the write's position in the log; null if it is this node. */
   readonly by: MemberId | null;
   readonly waiters: Waiters;
 }
@@ -27,21 +27,24 @@ interface Place {
 export interface PlacedWritesOwner {
   answered(request: WriteRequest, term: Term, reply: Reply): void;
   /**
-   * In the order of their positions. Also called without any when the first entry of a term has decided all earlier
-   * ones.
+   * Called with writes whose entries can never be committed, so that they may be proposed again. Also called, even with
+   * an empty list, when the first entry of a term is applied, which decides all writes of earlier terms.
    */
   lost(requests: readonly WriteRequest[]): void;
-  /** The entry was already applied, at least in part, when the position became known. */
+  /** Called for a write whose position was reported only after its entry had begun to be applied. Its reply is lost. */
   missed(request: WriteRequest): void;
-  /** The leader had named positions that this entry does not have. */
+  /** Called for writes that are missing from the applied entry in which the leader `by` had reported them. */
   misplaced(requests: readonly WriteRequest[], by: MemberId): void;
 }
 
 export class PlacedWrites {
   readonly #owner: PlacedWritesOwner;
-  /** Usually one for each term and index. If another node claims a term in which this one led, its own comes first. */
+  /**
+   * The waiting writes by log index, usually in one `Place` for each term. If a peer claims a term in which this node
+   * led, this node's own `Place` comes first.
+   */
   readonly #places = new PassingMap<Place[]>();
-  /** No position is of an earlier term. */
+  /** A lower bound for the terms of all waiting writes. */
   #oldestTerm: Term = 0;
   /** The term of the last applied entry. */
   #appliedTerm: Term = 0;
@@ -58,7 +61,7 @@ export class PlacedWrites {
     this.#owner = owner;
   }
 
-  /** Whether a write that an earlier leader has placed may still be lost and proposed again. */
+  /** Whether a write from a term before `term` may still be undecided, and so may have to be proposed again. */
   hasOlderThan(term: Term): boolean {
     return this.#places.size > 0 && this.#oldestTerm < term;
   }
@@ -103,7 +106,9 @@ export class PlacedWrites {
     return this.#waiters?.get(ordinal)?.settled === false;
   }
 
-  /** Delivers a reply of the current entry as soon as it is known, because it may contain large values. */
+  /**
+   * Delivers one reply of the current entry. Replies are not collected first, because they may contain large values.
+   */
   answer(ordinal: number, reply: Reply): void {
     const request = this.#waiters?.get(ordinal);
     if (request === undefined) return;
@@ -111,7 +116,7 @@ export class PlacedWrites {
     this.#owner.answered(request, this.#begun.term, reply);
   }
 
-  /** The current entry is applied and all of its requests are answered. */
+  /** Called when the current entry is applied and answered. Reports the writes that this entry proves to be lost. */
   applied(): void {
     const { index, term } = this.#begun;
     const isFirst = term > this.#appliedTerm;

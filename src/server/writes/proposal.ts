@@ -7,7 +7,7 @@ import type { WriteRequest } from '../contract/requests.ts';
 export interface Proposal {
   readonly origin: Origin;
   readonly encoded: EncodedRequest;
-  /** Whether the operation may affect any number of keys, and how many it would affect now (long-writes.ts). */
+  /** Whether the operation may affect any number of keys. `keys` estimates how many it affects (long-writes.ts). */
   readonly mayTakeLong: boolean;
   readonly keys: number;
 }
@@ -25,11 +25,14 @@ export type Origin =
 /** The forwarded requests of another node. They are answered in one message when each has its result. */
 export interface InboundBatch {
   readonly peer: MemberId;
-  /** The connection on which it arrived (LeaderView.linkTo). */
+  /** The number of the connection on which the batch arrived (`LeaderView.linkTo`). It is answered only on that one. */
   readonly link: number | null;
   readonly batch: number;
   readonly results: (ForwardResult | undefined)[];
   missing: number;
-  /** Whether any of its requests can wait. The batch is answered as a whole, so it waits as a whole. */
+  /**
+   * Whether the batch contains a write without priority (put, increment, txn). If so, the whole batch loses priority,
+   * because it is answered as a whole.
+   */
   readonly canWait: boolean;
 }

@@ -21,7 +21,7 @@ export class Renewals {
     return this.#held.length;
   }
 
-  /** Returns true if the proposal is a renewal and was added. */
+  /** Holds the proposal back if it is a renewal of leases or sessions. Returns true if it did. */
   hold(proposal: Proposal): boolean {
     const isOne = isRenewal(proposal.encoded.operation);
     if (isOne) this.#held.push(proposal);
@@ -36,8 +36,8 @@ export class Renewals {
   }
 
   /**
-   * Returns all renewals at once. They must come before an entry that ends leases, so that renewals that arrived in
-   * time count.
+   * Removes and returns all renewals, due or not. They must be proposed before an entry that expires leases, so that
+   * renewals that arrived in time count.
    */
   takeAll(): readonly Proposal[] {
     const taken = this.#held;

@@ -1,4 +1,6 @@
-/** The types for writes on their way through a node: proposals, batches between nodes, and positions in the log. */
+/**
+ * Rules for ordering writes and for grouping them into log entries and forwarded batches, and the write path's options.
+ */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { Operation, Reply } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -20,16 +22,16 @@ export function goesAhead(proposal: Proposal): boolean {
 }
 
 /**
- * Returns the caller in whose turn the request is taken. null for operations of the leader and for renewals, which wait
- * for no caller.
+ * Returns the caller that the fair queue charges for the request. null for the nodes' own operations and for renewals,
+ * so that they do not queue behind a caller's other writes.
  */
 export function callerOf({ caller, operation }: EncodedRequest): Caller | null {
   return caller === 'node' || isRenewal(operation) ? null : caller;
 }
 
 /**
- * Returns what keeps the writes of a caller in order: its connection to this node, or the other node that it is
- * connected to.
+ * Returns the source within which writes must stay in order: the client's connection, or the peer that forwarded the
+ * write. null for the leader's own operations.
  */
 export function ownerOf({ origin }: Proposal): ConnectionId | MemberId | null {
   switch (origin.type) {
@@ -43,8 +45,8 @@ export function ownerOf({ origin }: Proposal): ConnectionId | MemberId | null {
 }
 
 /**
- * A batch of another node is answered as a whole and has one caller. If a part of it waited here, the other part would
- * be applied before the answer.
+ * Whether two proposals belong to the same forwarded batch. They must enter the log together: the batch is answered as
+ * a whole, so otherwise some writes would be applied before the follower learns their positions.
  */
 export function areAnsweredTogether({ origin: one }: Proposal, { origin: other }: Proposal): boolean {
   return one.type === 'peer' && other.type === 'peer' && one.batch === other.batch;
@@ -72,7 +74,7 @@ function canWait({ origin, encoded }: Proposal): boolean {
   return origin.type === 'peer' ? origin.batch.canWait : isDeferrable(encoded.operation);
 }
 
-/** Returns all results when the last one is added, or null before that. */
+/** Stores the result of one request of a forwarded batch. Returns all results once none is missing, or else null. */
 export function resultsWith(
   inbound: InboundBatch,
   slot: number,
@@ -87,7 +89,7 @@ export interface WritePathOptions {
   readonly machine: StateMachine;
   /** The most bytes of requests in one entry. A larger request has its own entry. */
   readonly entryBytesMax: number;
-  /** The most bytes in this leader's log that are not committed. Other requests wait here in the fair queue. */
+  /** The most uncommitted bytes in the leader's log. Further writes wait in the fair queue. */
   readonly proposedBytesMax: number;
   readonly weights: CallerWeights | undefined;
   /** How long a refused write waits before it is proposed again. */
@@ -96,7 +98,7 @@ export interface WritePathOptions {
   readonly lacksSpace: (operation: Uint8Array) => string | null;
 }
 
-/** How the loop answers requests. It has the table of open ones. */
+/** The callbacks through which the write path answers clients. */
 export interface WriteAnswers {
   written(request: WriteRequest, term: Term, reply: Reply): void;
   failed(request: WriteRequest, code: ErrorCode, message: string, outcome: Outcome): void;
@@ -108,7 +110,7 @@ export function notLeading(): ForwardResult {
 
 /**
  * Divides proposals into entries of limited cost, with at least one request each. The requests of an entry are answered
- * together (applier.ts). So one that may take long is the last in its entry, and the others do not wait for it.
+ * together (applier.ts). So a request that may take long ends its entry, and the requests before it do not wait for it.
  */
 export function asEntries(
   proposals: readonly Proposal[],
@@ -118,8 +120,8 @@ export function asEntries(
 }
 
 /**
- * Puts the end of leases last, so that requests that have waited for one such entry do not wait for the next one as
- * well.
+ * Moves expiries of leases and sessions to the end, so that writes that have waited for one expiry entry do not wait
+ * for the next one as well.
  */
 function endsLast(proposals: readonly Proposal[]): readonly Proposal[] {
   if (!proposals.some(isEnd)) return proposals;
@@ -143,7 +145,7 @@ export function entryOf(
   );
 }
 
-/** A request outside of any session. */
+/** Wraps an operation that the leader creates itself as a request without a session. */
 export function ownRequest(operation: Operation): EncodedRequest {
   return {
     session: 0n,
@@ -155,9 +157,9 @@ export function ownRequest(operation: Operation): EncodedRequest {
 }
 
 /**
- * Groups writes for forwarding. The leader delays renewals, long writes, and callers with many requests, and answers a
- * batch as a whole. So such writes are not mixed with others, which would get their position only after they were
- * applied.
+ * Groups writes into batches for forwarding. Renewals, long writes and each caller's writes get separate batches. The
+ * leader may delay any of these and answers a batch as a whole, so in a mixed batch some writes would be applied before
+ * this node learns their positions.
  */
 export function asForwardBatches(
   requests: readonly WriteRequest[],
@@ -180,7 +182,7 @@ function byCaller(requests: readonly WriteRequest[]): Iterable<readonly WriteReq
   return groups.values();
 }
 
-/** The size in a frame: the operation, its caller, and an upper limit for everything around them. */
+/** Returns an upper bound for the size of a forwarded write: its operation, its caller, and 40 bytes for the rest. */
 export function forwardedBytes({ caller, operation }: WriteRequest): number {
   return caller.length + operation.length + 40;
 }

@@ -2,7 +2,7 @@
  * The path of a write from admission to answer:
  *
  *   admitted ─┬─ this node leads ────────► proposed ──► placed (term, index, ordinal) ──► applied: answered
- *             ├─ another node leads ─────► forwarded ─► placed                              another term there: routed again
+ *             ├─ another node leads ─────► forwarded ─► placed                            overwritten: routed again
  *             └─ no reachable leader ────► waiting ───► routed again when that changes
  *
  * If an entry of another term took the write's position, the write is known to be lost, and routing it again is safe.
@@ -95,7 +95,7 @@ export class WritePath {
     });
   }
 
-  /** When this object needs a turn. */
+  /** When the loop must run next, to retry waiting writes or to propose collected renewals. */
   get wakeAt(): Millis {
     return Math.min(
       this.#waiting.length > 0 ? this.#retryAt : Number.POSITIVE_INFINITY,
@@ -103,12 +103,16 @@ export class WritePath {
     );
   }
 
-  /** The number of open requests: proposals to the core and batches to the leader. */
+  /**
+   * The number of proposals that are not in the log yet, plus the forwarded batches that the leader has not answered.
+   */
   get unanswered(): number {
     return this.#proposals.length + this.#renewals.size + this.#proposed.size + this.#forwarding.unanswered;
   }
 
-  /** Passes the request to the leader. */
+  /**
+   * Queues the write as a proposal if this node leads, forwards it to the leader, or holds it until either is possible.
+   */
   route(request: WriteRequest): void {
     if (request.settled) return;
     if (this.#mayBeOvertaken) {
@@ -128,8 +132,8 @@ export class WritePath {
   }
 
   /**
-   * A write that an earlier leader has placed may be lost, and must then come first. This is known as soon as the
-   * current leader can commit anything, so others do not wait for long.
+   * Whether new writes must wait, to keep their order: a write from an earlier term may turn out lost, and must then be
+   * proposed again first. This is decided as soon as an entry of the current term is applied.
    */
   get #mayBeOvertaken(): boolean {
     return this.placed.hasOlderThan(this.#view.term);
@@ -152,7 +156,7 @@ export class WritePath {
     if (!this.#renewals.hold(proposal)) this.#proposals.push(proposal);
   }
 
-  /** The leader or the connection to it has changed, so waiting writes may have somewhere to go. */
+  /** Routes all held writes again. Called when the leader or the connection to it has changed, and on retry. */
   routeWaiting(): void {
     this.#retryAt = Number.POSITIVE_INFINITY;
     for (const request of this.#waiting.takeAll()) this.route(request);
@@ -209,7 +213,7 @@ export class WritePath {
     this.#raft.step({ type: 'propose', ref, payloads, awaitedBy: batches.peersOf(proposals) }, now);
   }
 
-  /** The core's answer to a proposal of this turn. */
+  /** Handles the Raft core's answer to a proposal: its position in the log, or a refusal. */
   proposalSettled(settled: Extract<Settled, { type: 'proposed' | 'refused' }>, now: Millis): void {
     const groups = this.#proposed.get(settled.ref);
     if (groups === undefined) throw new Error(`the core settled proposal ${settled.ref}, which nobody made`);
@@ -239,7 +243,7 @@ export class WritePath {
     this.placed.add(request, term, index, ordinal, by);
   }
 
-  /** These writes are known to be lost, so they can be proposed again, before newer ones. */
+  /** Routes writes again whose entries can never be committed, ahead of the newer writes that were held. */
   #again(requests: readonly WriteRequest[]): void {
     if (requests.length > 0) {
       const text = `${requests.length} writes are routed again: entries of another leader took their places in the log`;
@@ -250,7 +254,7 @@ export class WritePath {
     for (const request of [...requests, ...waiting]) this.route(request);
   }
 
-  /** The leader's answer to a batch that this node has forwarded. */
+  /** Handles the leader's answer to a batch that this node has forwarded. */
   forwardAnswered(peer: MemberId, batch: number, results: readonly ForwardResult[], now: Millis): void {
     this.#forwarding.answered(peer, batch)?.forEach((request, slot) => {
       if (request.settled) return;
@@ -264,13 +268,16 @@ export class WritePath {
     });
   }
 
-  /** The connection is closed or the other core has stopped, so forwarded batches will not be answered. */
+  /**
+   * Fails the unanswered writes that were forwarded to `peer`, with the outcome `unknown`. Called when the connection
+   * has closed or the peer's core has stopped.
+   */
   peerDown(peer: MemberId): void {
     const message = `the connection to the leader ${nameOf(peer)} was lost before it answered`;
     for (const request of this.#forwarding.lost(peer)) this.#unknown(request, 'UNAVAILABLE', message);
   }
 
-  /** There has been no leader for too long, so all open writes of this node are refused. */
+  /** Fails the open writes of this node with NO_QUORUM. Called when there has been no leader for too long. */
   noQuorum(message: string, now: Millis): void {
     for (const request of this.#waiting.takeAll())
       this.#answers.failed(request, 'NO_QUORUM', message, 'not-applied');
@@ -291,12 +298,12 @@ export class WritePath {
   }
 
   /**
-   * This node no longer leads. A write of a local client is routed again, before the client's later writes. One of
-   * another node is returned to it.
+   * Handles a proposal that this node cannot append because it no longer leads. A local client's write is routed again,
+   * before that client's later writes. A forwarded write is refused, so that its sender retries it.
    */
   #turnAway(proposal: Proposal, now: Millis): void {
     if (proposal.origin.type === 'client') {
-      // During a transfer this node still leads.
+      // During a leadership transfer this node still leads but accepts no proposals, so the write must wait.
       if (this.#view.isLeader) this.#wait(proposal.origin.request, now, 'this node transfers its leadership');
       else this.route(proposal.origin.request);
     } else if (proposal.origin.type === 'peer')
