@@ -9,11 +9,16 @@ import type { ErrorCode } from '../wire/errors.ts';
 
 export interface AdmissionRules {
   readonly subprotocol: string;
-  /** Exactly as browsers send them: `https://console.example.org`. */
+  /** The accepted values of the `Origin` header, exactly as browsers send them: `https://console.example.org`. */
   readonly allowedOrigins: readonly string[];
-  /** In addition to addresses and `localhost`; without a port. */
+  /**
+   * The host names, without a port, that the `Host` header may contain. IP addresses and `localhost` are always
+   * allowed.
+   */
   readonly allowedHosts: readonly string[];
-  /** Whether the node has this name for another reason, such as its certificate. The name is in lower case. */
+  /**
+   * Whether a lower-case host name is allowed although not in `allowedHosts`, such as a name in the node's certificate.
+   */
   readonly isOwnHost?: (host: string) => boolean;
   /** Whether pages of this origin may read, but neither write nor open a WebSocket. */
   readonly mayRead?: (origin: string) => boolean;
@@ -25,7 +30,7 @@ export interface HttpRefusal {
   readonly message: string;
 }
 
-/** Returns null if the request is accepted. */
+/** Checks the headers of a plain HTTP request. Returns the refusal, or null if the request is accepted. */
 export function refuseRequest(
   headers: IncomingHttpHeaders,
   rules: AdmissionRules,
@@ -82,7 +87,7 @@ function refuseOrigin(
   { allowedOrigins }: AdmissionRules,
   mayRead: AdmissionRules['mayRead'] = () => false,
 ): HttpRefusal | null {
-  // Clients of WebSocket version 8, which ws still supports, send the second header.
+  // Clients of WebSocket version 8, which ws still supports, send `Sec-WebSocket-Origin` instead of `Origin`.
   const origins = [headers.origin, headers['sec-websocket-origin']]
     .flat()
     .filter((each) => each !== undefined);
@@ -95,8 +100,9 @@ function refuseOrigin(
 }
 
 /**
- * Browsers request images, scripts and frames without an `Origin`. A foreign page could not read them, but it could
- * make the node create snapshots all the time, and see from errors which keys exist. Following a link is allowed.
+ * Refuses requests that a foreign web page makes for an image, script or frame, which carry no `Origin`. The page could
+ * not read the answers, but it could keep the node making snapshots, and learn from errors which keys exist. Following
+ * a link is allowed.
  */
 function refuseEmbedding({ origin, ...headers }: IncomingHttpHeaders): HttpRefusal | null {
   const site = headers['sec-fetch-site'];

@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 
-/** Cancels a scheduled call. Has no effect after the call. */
+/** Cancels a scheduled task. Has no effect once the task has run. */
 export type Cancel = () => void;
 
 /** The clock that this folder uses: monotonic, in milliseconds, and provided by the caller. */

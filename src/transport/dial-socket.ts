@@ -9,7 +9,7 @@ import { socketLimits, zeroMask } from './socket-options.ts';
 
 export const dialWebSocket: DialPeer = (address, frameBytesMax) => dial('ws', address, frameBytesMax, {});
 
-/** `tls` is used for `wss`. */
+/** Opens a WebSocket to a peer port. The `tls` options apply only to the scheme `wss`. */
 export function dial(
   scheme: 'ws' | 'wss',
   address: Endpoint,

@@ -13,7 +13,7 @@ import type { DialledSocket, DialPeer } from './frame-socket.ts';
 import type { LinkTuning } from './link-tuning.ts';
 
 export interface DiallerOptions {
-  /** The expected node. */
+  /** The id of the node to connect to. */
   readonly id: string;
   readonly frameBytesMax: number;
   readonly tuning: LinkTuning;
@@ -23,24 +23,26 @@ export interface DiallerOptions {
 }
 
 export interface DiallerHandlers {
-  /** `roundTripMs` is the duration of the last step. */
+  /**
+   * Called when the WebSocket is open. `roundTripMs` is how long the last handshake step took, about one round trip.
+   */
   onOpen(socket: DialledSocket, roundTripMs: number): void;
-  /** The address answers, but not like a peer port. */
+  /** Called when something answers at the address, but not as the expected node's peer port would. */
   onForeign(address: Endpoint, reason: string): void;
 }
 
 type State =
   | { readonly name: 'stopped' }
-  /** Waits for the next attempt. */
+  /** Not connected yet. `cancel` stops the timer that leads to the next attempt. */
   | { readonly name: 'trying'; readonly cancel: Cancel }
-  /** The caller has the socket. `redial` begins again. */
+  /** The open socket was passed to `onOpen`. No further attempt is made until `redial` is called. */
   | { readonly name: 'connected'; readonly address: Endpoint };
 
 export class Dialler {
   readonly #options: DiallerOptions;
   readonly #handlers: DiallerHandlers;
   #addresses: readonly Endpoint[];
-  /** The newest last. */
+  /** The sockets of the connection attempts in progress, oldest first. */
   readonly #underWay = new Set<DialledSocket>();
   #state: State = { name: 'stopped' };
   #failures = 0;
@@ -56,12 +58,12 @@ export class Dialler {
     return this.#attempts;
   }
 
-  /** The address of the socket that the caller has; null without one. */
+  /** The address at which the node was reached; null while there is no open socket. */
   get reachedAt(): Endpoint | null {
     return this.#state.name === 'connected' ? this.#state.address : null;
   }
 
-  /** Used from the next attempt on. */
+  /** Replaces the node's addresses, from the next connection attempt on. */
   set addresses(addresses: readonly Endpoint[]) {
     this.#addresses = addresses;
   }
@@ -75,19 +77,19 @@ export class Dialler {
     this.#abandon(0);
   }
 
-  /** The connection was accepted, so the pauses begin with the shortest one again. */
+  /** Resets the backoff. Call this when the peer has accepted the connection. */
   succeeded(): void {
     this.#failures = 0;
   }
 
-  /** The socket that the caller had is closed. */
+  /** Connects again after a backoff. Call this when the socket that was passed to `onOpen` has closed. */
   redial(): void {
     if (this.#state.name === 'connected') this.#wait();
   }
 
   #dial(): void {
     const address = this.#addresses[this.#attempts % this.#addresses.length];
-    // The node's address is unknown until the node itself sends it (server/cluster/whereabouts.ts).
+    // Retry later if no address is known yet: the peer has to report it first (server/cluster/whereabouts.ts).
     if (address === undefined) return this.#wait();
     this.#attempts += 1;
     const { id, frameBytesMax, tuning, clock } = this.#options;
@@ -100,7 +102,7 @@ export class Dialler {
       stepSince = clock.now();
       if (this.#underWay.has(socket)) this.#awaitHeadway();
     });
-    // A status of 5xx comes from a node that is full or stopping.
+    // A 5xx status comes from a node that is full or stopping, so only other statuses are reported as a foreign server.
     socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) =>
       this.#failed(socket, address, statusCode < 500 ? `HTTP status ${statusCode}, ${statusMessage}` : null),
     );
@@ -122,7 +124,7 @@ export class Dialler {
     if (isNewest) this.#wait();
   }
 
-  /** Closes all attempts but the newest `leaving`. */
+  /** Aborts the oldest connection attempts, until at most `leaving` of them remain. */
   #abandon(leaving: number): void {
     for (const socket of this.#underWay) {
       if (this.#underWay.size <= leaving) return;
@@ -155,8 +157,9 @@ export class Dialler {
 }
 
 /**
- * Returns the message if another program has answered: errors of ws and the HTTP parser have no code, or HPE_…. Returns
- * null for errors of the operating system, such as ECONNREFUSED: the network fails or the node is down.
+ * Returns the error's message if it shows that the wrong server answered: a TLS failure, or an error of ws (no code) or
+ * of the HTTP parser (HPE_…). Returns null for system errors such as ECONNREFUSED, which only mean that the network or
+ * the node is down.
  */
 function foreignness(error: Error): string | null {
   const failure = tlsFailure(error);

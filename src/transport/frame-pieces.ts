@@ -1,7 +1,7 @@
 /**
  * Divides a large frame into pieces, each a frame of its own, so that the receiver sees that data arrives.
  *
- *   at 10 Mbit/s      heartbeats come every 50 ms, an election begins after 300 ms, and a connection ends after 500 ms of silence
+ *   at 10 Mbit/s      heartbeats come every 50 ms; 300 ms of silence start an election, 500 ms end the connection
  *   a frame of 1 MiB  takes 840 ms, and nothing else arrives until it is complete
  *   a piece           takes 13 ms
  */
@@ -10,14 +10,15 @@ import type { PeerMessage } from '../wire/peer-protocol.ts';
 export type Piece = Extract<PeerMessage, { type: 'piece' }>;
 
 /**
- * Slightly larger than a piece with its header. Dividing 64 KiB costs both sides 30 µs of processor time. Without it 64
- * KiB take 524 ms at 1 Mbit/s, and a burst of small writes made followers replace their leader.
+ * Frames above this size are split into pieces. It is slightly larger than a piece with its header, so pieces are not
+ * split again. Splitting 64 KiB costs both sides 30 µs of processor time. Unsplit, 64 KiB take 524 ms at 1 Mbit/s,
+ * which is long enough for followers to start an election.
  */
 export const WHOLE_FRAME_BYTES_MAX = 18 * 1024;
 const PIECE_BYTES = 16 * 1024;
 /**
- * Each piece uses about 100 bytes more than its content: a frame in pieces of one byte took 410 MB. All versions divide
- * at PIECE_BYTES.
+ * The smallest piece that is accepted, except for the last. Each piece needs about 100 bytes of extra memory, so a
+ * frame sent in one-byte pieces took 410 MB. All versions of Quorate send pieces of `PIECE_BYTES`.
  */
 const PIECE_BYTES_MIN = 1024;
 
@@ -30,7 +31,7 @@ export function inPieces(frame: Uint8Array): readonly Piece[] {
   return pieces;
 }
 
-/** The received part of a divided frame. There is one at a time. */
+/** Reassembles a frame from its pieces. A connection has at most one incomplete frame at a time. */
 export class PartialFrame {
   readonly #bytesMax: number;
   #pieces: Uint8Array[] = [];

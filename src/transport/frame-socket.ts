@@ -4,11 +4,11 @@
 import type { Endpoint } from '../wire/endpoints.ts';
 
 export interface FrameSocket {
-  /** Both ends are within this process. */
+  /** True if both ends of the connection are in this process. */
   readonly isLocal?: true;
   /** The bytes that were passed to `send` and have not been sent yet. */
   readonly bufferedAmount: number;
-  /** `sent` is called when the bytes were sent or the connection has failed. */
+  /** Sends a binary frame. The callback `sent` is called when the bytes were sent or the connection has failed. */
   send(frame: Uint8Array, sent?: () => void): void;
   close(code: number, reason?: string): void;
   /** Closes the connection at once. The event `close` follows as usual. */
@@ -17,11 +17,11 @@ export interface FrameSocket {
   pause(): void;
   resume(): void;
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): unknown;
-  /** Reports the memory of an incomplete message, and 0 when it is complete. Only for large messages. */
+  /** Reports the bytes of memory that a partly received message holds, and 0 once it is complete. */
   on(event: 'unfinished', listener: (bytes: number) => void): unknown;
   /**
-   * `close` is emitted once for every connection. `buffered` means that `bufferedAmount` has changed without `send`, which
-   * happens only within the process.
+   * `close` is emitted once for every connection. `buffered` means that `bufferedAmount` has changed without `send`,
+   * which happens only for connections within this process.
    */
   on(event: 'close' | 'buffered', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
@@ -32,12 +32,12 @@ export interface DialledSocket extends FrameSocket {
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): unknown;
   on(event: 'unfinished', listener: (bytes: number) => void): unknown;
   /**
-   * `connected` means that TCP, and then TLS, is connected, and the next step begins. A simulated network does not emit
-   * it.
+   * `connected` is emitted when the TCP connection is established, and again after the TLS handshake. A simulated
+   * network does not emit it.
    */
   on(event: 'connected' | 'open' | 'close' | 'buffered', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
-  /** Another program than a Quorate node has answered. */
+  /** Emitted when the server answers the WebSocket upgrade with a plain HTTP response. */
   on(
     event: 'unexpected-response',
     listener: (request: unknown, response: UnexpectedResponse) => void,

@@ -24,7 +24,7 @@
  *   | a cluster id, and we have none: it checks us against its |                     |
  *   |   record, and refuses us if we are not in it             | accept              |
  *
- * The common level comes first, because it defines the meaning of all other fields.
+ * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
 import type { ErrorCode } from '../wire/errors.ts';
 import type { Genesis, PeerHello } from '../wire/peer-protocol.ts';
@@ -35,7 +35,7 @@ export type PeerIdentity = Omit<PeerHello, 'type' | 'expects' | 'clusterId'>;
 
 export interface OwnSide {
   readonly self: PeerIdentity;
-  /** null while the directory is new. */
+  /** The record with which this node's cluster was founded; null while the node belongs to no cluster. */
   readonly genesis: Genesis | null;
   /** @default the members in the genesis record */
   readonly members?: Members | null;
@@ -47,27 +47,27 @@ export interface OwnSide {
   /** The node that we connected to; null if the other node connected to us. */
   readonly dialled: string | null;
   /**
-   * The node in the other's certificate. null without TLS, and for outgoing connections, which were checked earlier
-   * (frame-socket.ts).
+   * The node id in the peer's certificate. null without TLS, and for outgoing connections, whose certificate was
+   * checked while connecting (secure-dials.ts).
    */
   readonly certified?: string | null;
 }
 
-/** The incarnations of each name. There are two while one replaces the other. */
+/** The incarnations of each member, by node name. A name has two while a new data directory replaces an old one. */
 export type Members = ReadonlyMap<string, readonly string[]>;
 
 export type Verdict = Accepted | Refused;
 
 interface Accepted {
   readonly accept: true;
-  /** One sentence for each setting that differs and may differ. */
+  /** One warning for each setting that differs between the two nodes but does not prevent the connection. */
   readonly warnings: readonly string[];
 }
 
 export interface Refused {
   readonly accept: false;
   readonly code: ErrorCode;
-  /** What is wrong, in words that fit both sides, and what to do about it. */
+  /** What is wrong and what to do about it. Both nodes log this text, so it refers to each by name. */
   readonly message: string;
 }
 
@@ -78,7 +78,7 @@ export interface Refused {
  */
 export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'requestBytesMax'];
 
-/** Two nodes have one connection. The one with the smaller id connects. */
+/** Whether node `from` opens the connection to node `to`. Each pair has one connection, opened by the smaller id. */
 export function dials(from: string, to: string): boolean {
   return from < to;
 }
@@ -89,7 +89,8 @@ export function ownHello(side: Pick<OwnSide, 'self' | 'genesis'>, expects: strin
 }
 
 /**
- * The founders are the one list on which all nodes agree forever. Each node has its own addresses, and members change.
+ * Returns the founding voters, or the configured voters before the cluster is founded. The hello carries this list
+ * because, unlike the current members and their addresses, it never changes.
  */
 function founders({ self, genesis }: Pick<OwnSide, 'self' | 'genesis'>): readonly string[] {
   return genesis?.voters.map(({ id }) => id) ?? self.voters;
@@ -211,7 +212,7 @@ function otherNode(own: OwnSide, other: PeerHello): Refused | null {
   );
 }
 
-/** For a cluster that is not founded yet. */
+/** Refuses the peer if neither node has a cluster yet and their lists of voters differ. */
 function otherVoters(side: OwnSide, other: PeerHello): Refused | null {
   const { self, genesis } = side;
   if (genesis !== null || other.clusterId !== null) return null;
@@ -230,7 +231,7 @@ function otherIncarnation(own: OwnSide, other: PeerHello): Refused | null {
   if (genesis === null) return null;
   if (membersOf(own)?.get(other.nodeId)?.includes(other.incarnation) === true) return null;
   const message = `${other.nodeId} with its data directory is not a member of cluster "${genesis.clusterName}" and has to ask to join`;
-  // There is no hint, because the node asks to join by itself.
+  // The message gives the operator no advice, because the refused node asks to join automatically.
   return { accept: false, code: 'INCARNATION_FENCED', message };
 }
 

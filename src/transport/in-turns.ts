@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts';
 
-/** Checking a certificate again takes about 0.2 ms, in which heartbeats wait. */
+/** The most items handled before yielding to the event loop. Rechecking one certificate blocks it for about 0.2 ms. */
 const ITEMS_IN_A_TURN = 50;
 
 /** Calls `act` for each item, and lets other work happen in between. */

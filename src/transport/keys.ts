@@ -4,15 +4,18 @@ import type { IncomingMessage } from 'node:http';
 import { createSecureContext, TLSSocket } from 'node:tls';
 import type { SecureContext, SecureContextOptions, SecureVersion } from 'node:tls';
 
-/** Texts in PEM. */
+/** A process's certificate, its private key and the CA's certificate, each as PEM text. */
 export interface Keys {
   readonly cert: string;
   readonly key: string;
-  /** The CA. A certificate that it has signed proves the name in it. */
+  /** The certificate of the CA. The name in any certificate that this CA has signed is trusted. */
   readonly ca: string;
 }
 
-/** Without session tickets: a resumed session would be checked with the certificates of its beginning. */
+/**
+ * Returns the TLS options of a server. Session tickets are disabled, because a resumed session would skip the check
+ * against the current certificates.
+ */
 export function serverTerms(keys: Keys, minVersion: SecureVersion): SecureContextOptions {
   return { ...keys, minVersion, secureOptions: constants.SSL_OP_NO_TICKET };
 }
@@ -22,7 +25,7 @@ export function peerContext(keys: Keys): SecureContext {
   return createSecureContext({ ...keys, minVersion: 'TLSv1.3' });
 }
 
-/** The owner of a certificate in the form of Node.js. */
+/** The fields of a certificate that identify its owner, as Node.js reports them. */
 interface Names {
   readonly subject?: { readonly CN?: string | readonly string[] };
   readonly ext_key_usage?: readonly string[];
@@ -38,7 +41,7 @@ export function nodeNamed({ subject, ext_key_usage: uses }: Names): string | nul
 
 export type Shown =
   | { readonly kind: 'none' }
-  /** `fault` is the code of what is wrong with the certificate. */
+  /** The certificate failed verification. `fault` is OpenSSL's error code. */
   | { readonly kind: 'refused'; readonly fault: string }
   /** Signed by our CA, and valid when the connection began. `node` is the owner if that is a node. */
   | {

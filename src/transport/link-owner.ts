@@ -12,7 +12,7 @@ export type LinkEnd =
   | 'stalled'
   /** Too many messages that must not be dropped were waiting. */
   | 'overflow'
-  /** The peer has connected again. */
+  /** The peer has opened a new connection, which replaces this one. */
   | 'replaced'
   /** One of the two nodes does not accept the other. */
   | 'refused'
@@ -39,32 +39,32 @@ export interface OtherEnd {
   /** The node that we connected to; null if it connected to us. */
   readonly dialled: string | null;
   /**
-   * The node in its certificate. null without TLS, and for outgoing connections, where only the expected certificate is
-   * accepted.
+   * The node id in the peer's certificate. null without TLS, and for outgoing connections, whose certificate was
+   * checked while connecting.
    */
   readonly certified: string | null;
 }
 
-/** `Link` is the connection itself. */
+/** The limits and callbacks that `PeerLinks` gives to each connection. `Link` is the type of the connection. */
 export interface LinkOwner<Link> {
   readonly tuning: LinkTuning;
   readonly frameBytesMax: number;
-  /** Returns the factor by which the permitted silence of a peer is longer than usual. */
+  /** Returns the factor, from 1 to 3, by which the timeout for a silent peer is extended under packet loss. */
   patience(): number;
   judge(link: Link, hello: PeerHello): Verdict;
   helloTo(peer: string): PeerHello;
-  /** We accept a node that connected to us. Our hello is sent when this returns. */
+  /** Called when this node has accepted the hello of an incoming connection, before it sends its own hello. */
   claimed(link: Link, hello: PeerHello): void;
   up(hello: PeerHello): void;
   messages(link: Link, messages: readonly PeerMessage[]): void;
-  /** One sentence for each setting that differs and may differ. */
+  /** Reports the settings that differ between the two nodes but do not prevent the connection, one sentence each. */
   settings(hello: PeerHello, sentences: readonly string[]): void;
   answerTo(link: Link, question: PlaceWanted): PeerMessage;
-  /** We have refused the peer. */
+  /** Called when this node has refused the peer. */
   refused(hello: PeerHello, refused: Refused): void;
-  /** The peer has refused us. */
+  /** Called when the peer has refused this node. */
   told(link: Link, refusal: Refusal): void;
   invalid(link: Link, reason: string): void;
-  /** Called once for every connection, whatever the reason. */
+  /** Called exactly once when a connection ends, whatever the reason. */
   ended(link: Link, reason: LinkEnd, wasUp: boolean): void;
 }

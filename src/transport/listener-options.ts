@@ -15,7 +15,8 @@ export interface ListenerOptions extends AdmissionRules {
   /** The limit for WebSocket connections. Further ones get 503. */
   readonly connectionsMax: number;
   /**
-   * The handshake is complete and nothing was read yet. The listener itself watches for errors and for the first frame.
+   * Called with each new WebSocket, before any frame is read. The listener itself handles socket errors and the timeout
+   * for the first frame.
    */
   readonly onConnection: (socket: FrameSocket, request: IncomingMessage) => void;
   /** Handles HTTP requests. Without it every request gets 426. */
@@ -24,9 +25,11 @@ export interface ListenerOptions extends AdmissionRules {
    * Takes over a connection that speaks HTTP/2, and closes it. Without this function such connections get 400.
    */
   readonly onHttp2?: (socket: Socket, calls: CallRules) => void;
-  /** Without it nothing is encrypted. */
+  /** The port's TLS keys and minimum version. If absent, the port is not encrypted. */
   readonly tls?: PortTls;
-  /** Refuses requests that satisfy `AdmissionRules`, for example without valid credentials. */
+  /**
+   * A further check, such as of credentials, for requests that have passed `AdmissionRules`. Returns null to accept.
+   */
   readonly refuse?: (request: AnyRequest, wants: 'answer' | 'webSocket') => HttpRefusal | null;
   readonly limits?: Partial<ListenerLimits>;
   readonly clock?: Clock;
@@ -34,11 +37,11 @@ export interface ListenerOptions extends AdmissionRules {
 
 /** The rules for the requests of an HTTP/2 connection. */
 export interface CallRules {
-  /** Each request must pass this. */
+  /** Must be called for each request. Returns why it is refused, or null if it is accepted. */
   readonly refusalOf: (request: AnyRequest) => HttpRefusal | null;
   /**
-   * For a request that may last longer than its credentials. `end` is called when the request would no longer be
-   * accepted. Returns a function for its regular end.
+   * Registers a request that may outlive its credentials. `end` is called if they stop being accepted. Returns a
+   * function to call when the request ends normally.
    */
   readonly follow: (request: AnyRequest, end: () => void) => () => void;
 }
@@ -53,17 +56,17 @@ export interface PortTls {
 
 export interface ListenerLimits {
   /**
-   * The limit for connections that have sent neither a request nor a first frame. A further one closes another
+   * The limit for connections that have sent neither a request nor a first frame. Beyond it, one of them is closed
    * (places.ts).
    */
   readonly silentMax: number;
-  /** Also applies to the TLS handshake. */
+  /** How long the headers of a request may take to arrive. The TLS handshake has the same timeout. */
   readonly headersTimeoutMs: number;
-  /** How long a request may take to arrive, however steadily. */
+  /** How long a whole request may take to arrive, even if its bytes keep coming. */
   readonly requestTimeoutMs: number;
   /** How long a request's body may make no progress. */
   readonly bodyTimeoutMs: number;
-  /** A client that takes nothing of its answer for this long is disconnected. */
+  /** A client that reads nothing of its response for this long is disconnected. */
   readonly answerTimeoutMs: number;
   readonly firstFrameTimeoutMs: number;
   readonly headerBytesMax: number;
@@ -74,8 +77,8 @@ export const LISTENER_LIMITS: ListenerLimits = {
   headersTimeoutMs: 5_000,
   requestTimeoutMs: 300_000,
   bodyTimeoutMs: 5_000,
-  // The system's buffers hold several megabytes. A client that reads 50 KB a second may make no visible progress for
-  // this long.
+  // This timeout is long because the kernel buffers several megabytes, so a client that reads 50 KB a second may show
+  // no progress for minutes.
   answerTimeoutMs: 300_000,
   firstFrameTimeoutMs: 5_000,
   headerBytesMax: 16 * 1024,
@@ -84,7 +87,7 @@ export const LISTENER_LIMITS: ListenerLimits = {
 export interface ListenerStats {
   readonly webSockets: number;
   readonly silent: number;
-  /** Connections that were closed to accept another one. */
+  /** The number of connections that were closed to make room for new ones. */
   readonly displaced: number;
   /** Requests that were refused for their `Host`, `Origin` or subprotocol, or because the port was full. */
   readonly refused: number;

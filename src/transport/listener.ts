@@ -29,9 +29,12 @@ import { socketLimits } from './socket-options.ts';
 import { tellUnfinished } from './unfinished.ts';
 
 const CLOSE_BOUND_MS = 1_000;
-/** Enough for a TLS handshake while about a hundred others are in progress. */
+/**
+ * How long a new connection is protected from being closed to make room for another (places.ts). It is enough for a TLS
+ * handshake while about a hundred others are in progress.
+ */
 const SURE_MS = 1_000;
-/** Rejects with ADDRESS_IN_USE, or with CONFIG_INVALID if this machine does not have the address. */
+/** Opens a port. Rejects with ADDRESS_IN_USE, or with CONFIG_INVALID if this process cannot listen on the address. */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const listener = new Listener(options);
   await listener.open();
@@ -47,7 +50,7 @@ export class Listener {
   readonly #webSockets: OpenSockets;
   /** Connections that have sent neither a request nor a first frame. */
   readonly #silent: Places;
-  /** Connections that have sent a request, ordered by their last one. */
+  /** The HTTP connections that have sent a request, least recently used first. */
   readonly #http: Places;
   /** Connections with a request whose response is not fully sent. */
   readonly #answering = new WeakMap<Duplex, ServerResponse>();
@@ -81,7 +84,7 @@ export class Listener {
     const options = {
       maxHeaderSize: headerBytesMax,
       headersTimeout: headersTimeoutMs,
-      // Limits the whole request, however steadily it arrives. `#awaitBody` ends those without progress sooner.
+      // Limits the time for receiving a whole request. `#awaitBody` ends a request sooner if its body stalls.
       requestTimeout: requestTimeoutMs,
       // How often Node.js looks for requests that are too slow. The default is 30 s.
       connectionsCheckingInterval: Math.ceil(headersTimeoutMs / 5),
@@ -111,7 +114,7 @@ export class Listener {
           );
     server.timeout = this.#limits.answerTimeoutMs;
     server.on('connection', (socket: Socket) => {
-      // Node 20 emits this event again for a request that offered another protocol (other-upgrade.ts).
+      // Count only new connections: other-upgrade.ts emits this event again for a connection that offered an upgrade.
       if (socket.bytesRead === 0) this.#arrived(socket);
     });
     server.on('request', (request, response) => this.#request(request, response));
@@ -136,7 +139,7 @@ export class Listener {
     });
   }
 
-  /** New connections use the new certificate. Open ones that would no longer be accepted are closed. */
+  /** Switches to new TLS keys for new connections, and closes open ones whose credentials are no longer accepted. */
   renew(keys: Keys): void {
     const { tls } = this.#options;
     if (tls !== undefined && 'setSecureContext' in this.#server) {
@@ -281,7 +284,8 @@ export class Listener {
       return;
     }
     this.#refused += 1;
-    // Browsers do not tell a page why a WebSocket was refused, but they do tell why one was closed.
+    // Accept a browser's WebSocket and close it with the reason: a page can read a close reason, but not the HTTP
+    // status of a refused upgrade.
     if (refusal.status === 401 && request.headers.origin !== undefined) {
       return this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
         this.#webSockets.turnOut(webSocket, refusal),

@@ -1,4 +1,7 @@
-/** The open calls of HTTP/2 connections, of which each may have a caller of its own. */
+/**
+ * Tracks the open calls on HTTP/2 connections. Each call may carry its own credentials, so each is rechecked
+ * separately.
+ */
 import type { HttpRefusal } from './admission.ts';
 import type { Clock } from './clock.ts';
 import { inTurns } from './in-turns.ts';
@@ -14,13 +17,16 @@ export class OpenCalls {
     this.#refusalOf = refusalOf;
   }
 
-  /** `end` is called when the call would no longer be accepted. Returns a function for its regular end. */
+  /**
+   * Registers a call. `end` is called if its credentials stop being accepted. Returns a function to call when the call
+   * ends normally.
+   */
   add(request: AnyRequest, end: () => void): () => void {
     this.#calls.set(request, end);
     return () => void this.#calls.delete(request);
   }
 
-  /** Ends calls that would no longer be accepted. */
+  /** Rechecks the credentials of all open calls, and ends the calls that are no longer accepted. */
   judgeAgain(): void {
     inTurns(this.#clock, [...this.#calls], ([request, end]) => {
       if (this.#refusalOf(request) !== null && this.#calls.delete(request)) end();

@@ -8,14 +8,14 @@ import type { ListenerLimits, ListenerOptions } from './listener-options.ts';
 import { turnOut } from './refusals.ts';
 import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './socket-options.ts';
 
-/** How long a client that is disconnected has to read the reason. */
+/** How long a refused client has to read the close frame before its socket is destroyed. */
 const FAREWELL_MS = 1_000;
 
 export class OpenSockets {
   readonly #clock: Clock;
   readonly #limits: ListenerLimits;
   readonly #refuse: ListenerOptions['refuse'];
-  /** With the upgrade requests of those that may be refused later. */
+  /** Each open WebSocket with its upgrade request, kept for rechecking credentials; null if the port checks none. */
   readonly #sockets = new Map<WebSocket, IncomingMessage | null>();
   #invalidFrames = 0;
   #firstFrameTimeouts = 0;
@@ -34,11 +34,11 @@ export class OpenSockets {
     return { invalidFrames: this.#invalidFrames, firstFrameTimeouts: this.#firstFrameTimeouts };
   }
 
-  /** `heard` is called for the first frame. */
+  /** Tracks a new WebSocket and starts its timeouts. `heard` is called when its first message arrives. */
   add(webSocket: WebSocket, request: IncomingMessage, heard: () => void): void {
     this.#sockets.set(webSocket, this.#refuse === undefined ? null : request);
-    // Only Node.js knows whether a part of a frame was sent. It calls this when nothing was received or sent for this
-    // long.
+    // Disconnect a client that has stopped reading. This uses the socket's idle timeout, because only Node.js knows
+    // whether part of a frame was sent.
     request.socket.setTimeout(this.#limits.answerTimeoutMs, () => {
       if (webSocket.bufferedAmount > 0) webSocket.terminate();
     });
@@ -61,7 +61,7 @@ export class OpenSockets {
     });
   }
 
-  /** Closes connections that would no longer be accepted. */
+  /** Rechecks the credentials of all WebSockets, and closes those that are no longer accepted. */
   judgeAgain(): void {
     inTurns(this.#clock, [...this.#sockets], ([webSocket, request]) => {
       const refusal = request === null ? null : this.#refuse?.(request, 'webSocket');
@@ -69,7 +69,10 @@ export class OpenSockets {
     });
   }
 
-  /** Drops what the client still sends, because its close frame may never arrive. */
+  /**
+   * Closes a WebSocket with the reason for the refusal. Further messages are ignored, because the client may keep
+   * sending and never confirm the close.
+   */
   turnOut(webSocket: WebSocket, refusal: HttpRefusal): void {
     webSocket.removeAllListeners('message');
     turnOut(webSocket, refusal);

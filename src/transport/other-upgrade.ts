@@ -14,10 +14,13 @@ export function isForWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
 }
 
-/** Waits until an earlier response was sent. The server would otherwise not know of it, and wait forever. */
+/**
+ * Calls `goOn` once the previous response on this connection, `before`, has been sent. If the connection were handed
+ * back earlier, the HTTP server would lose track of that response and wait forever.
+ */
 export function whenAnswered(socket: Duplex, before: ServerResponse | undefined, goOn: () => void): void {
   if (before === undefined) return goOn();
-  // There is no other error listener meanwhile.
+  // The HTTP server has detached the socket, so nothing else handles its errors during the wait.
   const failed = (): void => void socket.destroy();
   socket.on('error', failed);
   before.once('close', () => {
@@ -27,7 +30,10 @@ export function whenAnswered(socket: Duplex, before: ServerResponse | undefined,
   });
 }
 
-/** `head` is what was received after the headers. */
+/**
+ * Hands the connection back to the HTTP server, which reads the request again without its upgrade headers. `head` holds
+ * the bytes that were received after the headers.
+ */
 export function goOnInHttp(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
   const lines = [`${request.method} ${request.url} HTTP/${request.httpVersion}`];
   const { rawHeaders } = request;

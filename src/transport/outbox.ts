@@ -9,14 +9,15 @@
  *   | up to the hard limit  | dropped                  | queued              | queued                                |
  *   | above                 | dropped                  | dropped             | not possible: the connection must end |
  *
- * Raft repeats lost messages, so they may be dropped, large ones first. Heartbeats and votes still get through a slow
- * connection. For all other messages the sender relies on their arrival, or on being told that the connection ended.
+ * Raft retransmits lost messages, so Raft messages may be dropped, large ones first. Heartbeats and votes still get
+ * through a slow connection. For all other messages the sender relies on their arrival, or on being told that the
+ * connection ended.
  */
 import type { Message } from '../raft/contract/message.ts';
 import type { PeerMessage } from '../wire/peer-protocol.ts';
 
 export interface OutboxLimits {
-  /** A frame is complete before it grows above this size. A larger message has its own frame. */
+  /** Messages are packed into frames of at most this size. A larger message has its own frame. */
   readonly frameBytesTarget: number;
   readonly bufferedBytesSoft: number;
   readonly bufferedBytesHard: number;
@@ -34,12 +35,15 @@ export class Outbox {
     this.#limits = limits;
   }
 
-  /** Estimated. */
+  /** The estimated encoded size of the queued messages. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** `inSocket` is the number of bytes that the kernel has not accepted yet. */
+  /**
+   * Queues the message unless the backlog is too large. `inSocket` is the number of bytes in the socket's send buffer
+   * that the kernel has not accepted yet.
+   */
   push(message: PeerMessage, inSocket: number): Queued {
     const waiting = this.#bytes + inSocket;
     if (waiting > this.#limits.bufferedBytesHard) return message.type === 'raft' ? 'dropped' : 'overflow';

@@ -8,7 +8,7 @@
  *       │ ping ─────────────────────────────────► │ the other side has accepted too; up
  *       │ (or: refuse, close)                     │
  *
- * Only later messages are delivered.
+ * Messages are delivered to the node only after this handshake.
  */
 import { decodePeerFrame, encodePeerMessages } from '../wire/peer-codec.ts';
 import type { PeerHello, PeerMessage, PlaceWanted } from '../wire/peer-protocol.ts';
@@ -27,7 +27,10 @@ type Phase =
   | { readonly name: 'up'; readonly hello: PeerHello }
   | { readonly name: 'ended'; readonly hello: PeerHello | null };
 
-/** A hello has about a hundred bytes. Larger first frames are not decoded, because that takes memory and time. */
+/**
+ * The size limit for a frame before the peer's hello, which has about a hundred bytes. Larger frames are not decoded,
+ * so that an unknown sender cannot use up memory and time.
+ */
 const GREETING = { frameBytesMax: 64 * 1024 };
 
 const PING: readonly PeerMessage[] = [{ type: 'ping' }];
@@ -56,7 +59,9 @@ export class PeerLink {
   readonly #outbox: Outbox;
   readonly #partial: PartialFrame;
   #phase: Phase = { name: 'greeting' };
-  /** During the handshake an answer may take this many ticks, if that is more than usual. */
+  /**
+   * The timeout for an answer during the handshake, in heartbeat intervals. The normal timeout applies if it is longer.
+   */
   #answerTicksMax: number;
   #silentTicks = 0;
   #stalledTicks = 0;
@@ -89,7 +94,7 @@ export class PeerLink {
     return this.isUp && this.#silentTicks <= 1;
   }
 
-  /** The bytes that wait here and in the socket. */
+  /** The unsent bytes in the outbox and in the socket's buffer. */
   get bufferedBytes(): number {
     return this.#outbox.bytes + this.#socket.bufferedAmount;
   }
@@ -109,24 +114,25 @@ export class PeerLink {
   }
 
   /**
-   * Called once a heartbeat. Silence is counted in ticks and not in time, so that after a pause of this process the
-   * messages in the socket are read first.
+   * Checks the timeouts, and sends a ping if the connection is idle. Called once a heartbeat interval. Silence is
+   * counted in calls and not in elapsed time, so that a pause of this process does not look like a silent peer.
    */
   tick(): void {
     if (this.#hasEnded()) return;
     const { stalledHeartbeatsMax, bufferedBytesHard } = this.#owner.tuning;
     this.#silentTicks += 1;
-    // The first tick may come right after the last frame, so one more is needed.
+    // `>` and not `>=`: the first tick may come right after the last frame, so it does not count as a full interval.
     if (this.#silentTicks > this.#silentTicksMax()) return this.cut('silent');
     this.#stalledTicks = this.bufferedBytes > bufferedBytesHard ? this.#stalledTicks + 1 : 0;
     if (this.#stalledTicks > stalledHeartbeatsMax) return this.cut('stalled');
     if (this.#partial.takeGrowth()) {
-      // A peer does not see messages behind a large frame. So both sides report that such a frame is in transit.
+      // A large frame is arriving, and the peer's heartbeats and replies are queued behind it. Tell both the peer and
+      // this node that the connection is alive.
       this.#sendFrame(ARRIVING);
       this.#owner.messages(this, ARRIVING);
     } else if (this.#phase.name !== 'greeting' && !this.#sentSinceTick) {
-      // Also sent while we wait for the peer's acceptance: the peer may consider the connection up, and a round trip
-      // may be longer than the permitted silence.
+      // Ping an idle connection even before the peer's acceptance has arrived: the peer may already consider the
+      // connection up, and a round trip may take longer than its timeout.
       this.#sendFrame(PING);
     }
     this.#sentSinceTick = false;
@@ -137,13 +143,13 @@ export class PeerLink {
     return this.isUp ? usual : Math.max(usual, this.#answerTicksMax);
   }
 
-  /** Ends the connection without a message, because the peer does not read or must notice at once. */
+  /** Destroys the socket without a close frame, for a peer that does not read or that must notice the end at once. */
   cut(reason: LinkEnd): void {
     this.#end(reason);
     this.#socket.terminate();
   }
 
-  /** Ends the connection with a reason. */
+  /** Sends the peer a `refuse` message with the reason, and closes the connection. */
   refuse(hello: PeerHello, refusal: Refused): void {
     if (this.#phase.name === 'ended') return;
     const { code, message } = refusal;
@@ -176,7 +182,7 @@ export class PeerLink {
     const decoded = decodePeerFrame(frame, this.#phase.name === 'greeting' ? GREETING : this.#owner);
     if (!decoded.ok) return this.#invalid(decoded.reason);
     const messages = decoded.value;
-    // An empty frame would count as the first one and end the time limit for a hello.
+    // Reject empty frames, which would otherwise reset the timeout for a hello without delivering one.
     if (messages.length === 0) return this.#invalid('a frame without a message');
     if (came === 'in pieces' && messages.some(isPiece)) return this.#invalid('pieces within pieces');
     this.counters.messagesReceived += messages.length;
@@ -201,7 +207,10 @@ export class PeerLink {
     return this.#hasEnded() ? 'ended' : 'going on';
   }
 
-  /** Answers a node that may not be a member yet, and so sends no hello. */
+  /**
+   * Answers a request to join the cluster, and closes the connection. The sender may not be a member, so sends no
+   * hello.
+   */
   #asked(question: PlaceWanted): void {
     this.#sendFrame([this.#owner.answerTo(this, question)]);
     closeWith(this.#socket, CLOSE_GOING_AWAY, 'that was all');
@@ -261,7 +270,10 @@ export class PeerLink {
     this.#end('invalid');
   }
 
-  /** ws has received an invalid frame and closes the connection itself, or the socket has failed. */
+  /**
+   * Handles a socket error. Only WebSocket protocol violations are reported here; other errors end in the `close`
+   * event.
+   */
   #broken(error: Error): void {
     if (this.#hasEnded() || !('code' in error) || !String(error.code).startsWith('WS_ERR_')) return;
     this.#owner.invalid(this, error.message);

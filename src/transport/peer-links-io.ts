@@ -8,7 +8,7 @@ import type { Members, PeerIdentity } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
 import type { LinkCounters, LinkEnd } from './link-owner.ts';
 
-/** A node that has moved has several addresses: the one that it reported, and the one in the settings. */
+/** One address of a peer. A peer that has moved has several: the one that it reported, and the one in the settings. */
 export interface PeerAddress {
   readonly id: string;
   readonly address: Endpoint;
@@ -30,9 +30,9 @@ export interface KnownMembers {
 
 export interface PeerLinksOptions {
   readonly self: PeerIdentity;
-  /** The record in the data directory at the start. */
+  /** The cluster's genesis record as stored at startup; null if this node belongs to no cluster yet. */
   readonly genesis: Genesis | null;
-  /** At least one for each voter. May include this node itself. */
+  /** The addresses of the peers, at least one for each voter. May include this node itself. */
   readonly peers: readonly PeerAddress[];
   /** @default the members in the genesis record */
   readonly members?: Members;
@@ -40,7 +40,7 @@ export interface PeerLinksOptions {
   readonly level?: number;
   readonly heartbeatMs: number;
   readonly frameBytesMax: number;
-  /** Returns the factor by which the permitted silence of a peer is longer than usual. Called once a heartbeat. */
+  /** Returns the factor, from 1 to 3, by which the timeout for a silent peer is extended. Called once a heartbeat. */
   readonly patience?: () => number;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
@@ -49,16 +49,19 @@ export interface PeerLinksOptions {
   readonly tuning?: Partial<LinkTuning>;
 }
 
-/** Called from socket events, from the heartbeat, and within `send` and `setGenesis`; never after `close`. */
+/**
+ * The callbacks of `PeerLinks`. They may run from socket events, from the heartbeat timer, or synchronously inside
+ * `send` and `setGenesis`; never after `close`.
+ */
 export interface PeerLinksHandlers {
   onUp(peer: string, hello: PeerHello): void;
-  /** Called once for each `onUp`. */
+  /** Called when the connection to a peer ends, once for each `onUp`. */
   onDown(peer: string, reason: LinkEnd): void;
-  /** In the order in which they were sent, without hello, refuse and ping. */
+  /** Delivers a peer's messages in the order in which they were sent, except for hello, refuse and ping. */
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
   /** Answers a node that asks to join, with `admitted` or `refuse`. */
   onPlaceWanted(question: PlaceWanted): PeerMessage;
-  /** The same warning is reported at most every 30 s. */
+  /** Reports a problem with a connection. The same warning is reported at most every 30 s. */
   onWarning(warning: LinkWarning): void;
 }
 
@@ -67,11 +70,11 @@ export interface LinkWarning {
     | 'refused'
     /** A peer has refused us. */
     | 'refusedByPeer'
-    /** A setting differs, which is allowed. */
+    /** A setting differs between the two nodes, but does not prevent the connection. */
     | 'settings'
     /** A peer or an unknown program has sent an invalid frame. */
     | 'invalidFrame'
-    /** An address answers, but not like a peer port. */
+    /** Something answers at a peer's address, but not as that node's peer port would. */
     | 'foreign'
     /** Two processes use the same identity. */
     | 'contested';
@@ -98,6 +101,6 @@ export interface PeerLinksStats {
   readonly peers: readonly PeerStats[];
   readonly refused: number;
   readonly invalidFrames: number;
-  /** The sum over all connections so far. */
+  /** The number of Raft messages dropped because of a send backlog, summed over all connections so far. */
   readonly messagesDropped: number;
 }

@@ -28,20 +28,20 @@ import { contested, foreign, legible, WarningFilter } from './warnings.ts';
 
 interface Slot {
   readonly id: string;
-  /** null if the peer connects to us. */
+  /** Opens the connection to this peer; null if the peer is the side that connects. */
   readonly dialler: Dialler | null;
   link: PeerLink | null;
-  /** Set only while a removed member is still connected. */
+  /** Cancels the timer that disconnects a removed member; null unless that timer is running. */
   leaving: Cancel | null;
   downs: number;
   lastDown: LinkEnd | null;
-  /** The number of working connections that were replaced in the current period. */
+  /** How often the peer has replaced a working connection within the current `CONTEST_WINDOW_HEARTBEATS`. */
   contests: number;
 }
 
 /**
- * Two processes with the same identity replace each other's connection at every attempt. A single process does not
- * replace a working one.
+ * If a peer replaces a working connection more often than this in one window, a warning says that two processes use its
+ * identity. Such processes keep displacing each other, which a single process does not do.
  */
 const CONTESTS_MAX = 2;
 const CONTEST_WINDOW_HEARTBEATS = 40;
@@ -95,7 +95,7 @@ export class PeerLinks {
     this.#cancelTick = this.#clock.schedule(this.#options.heartbeatMs, this.#tick);
   }
 
-  /** For `onConnection` of the listener. `certified` is the node in the certificate; null without TLS. */
+  /** Takes over an incoming connection. `certified` is the node id in the peer's certificate; null without TLS. */
   readonly accept = (socket: FrameSocket, certified: string | null = null): void => {
     if (this.#state === 'closed') socket.terminate();
     else this.#connect(socket, { dialled: null, certified }, this.#tuning.strangerHeartbeatsMax);
@@ -123,7 +123,7 @@ export class PeerLinks {
     for (const { link } of this.#slots.values()) link?.flush();
   }
 
-  /** From now on our hello contains this cluster. Connections remain, unless their peer is not a member. */
+  /** Sets the cluster that this node's hello names, and closes the connections to peers that are not members of it. */
   setGenesis(genesis: Genesis): void {
     this.#genesis = genesis;
     for (const { link } of this.#slots.values()) if (link !== null) this.#rejudge(link);
@@ -151,7 +151,8 @@ export class PeerLinks {
       const addresses = found.get(id) ?? [];
       const known = this.#slots.get(id);
       if (known?.dialler) known.dialler.addresses = addresses;
-      // A removed member may be added again, also while this node reads older memberships from its log.
+      // Cancel a pending disconnect: a removed member may be added again, also while this node replays older
+      // memberships from its log.
       known?.leaving?.();
       if (known !== undefined) known.leaving = null;
       if (known?.link) this.#rejudge(known.link);
@@ -162,7 +163,7 @@ export class PeerLinks {
     }
   }
 
-  /** Disconnects after a delay, because a leader that is removed transfers its leadership first. */
+  /** Disconnects a removed member after a delay, because a removed leader must first transfer its leadership. */
   #remove(slot: Slot): void {
     slot.leaving ??= this.#clock.schedule(LEAVING_HEARTBEATS * this.#options.heartbeatMs, () => {
       const { id, dialler, link } = slot;
@@ -304,7 +305,7 @@ export class PeerLinks {
     this.#handlers.onDown(slot.id, reason);
   }
 
-  /** Only accepted hellos get here, and these belong to members. */
+  /** Returns the slot of a peer whose hello was accepted. It must exist, because only members are accepted. */
   #slotOf(id: string): Slot {
     const slot = this.#slots.get(id);
     if (slot === undefined) throw new Error(`no slot for ${id}`);

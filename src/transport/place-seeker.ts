@@ -1,6 +1,7 @@
 /**
- * Asks other nodes for membership in their cluster, or for the current members. Each gets a short connection, whichever
- * of the two connects normally. They are asked again after a pause, until `stop`.
+ * Asks the other nodes to admit this node to their cluster, or to tell it the current members. This node opens a short
+ * connection to each, even to those that would normally connect to it. It repeats the request after a pause, until
+ * `stop`.
  *
  *   ─ placeWanted ─►   ◄─ admitted ─ close      or   ◄─ refuse ─ close, or no answer
  */
@@ -20,13 +21,13 @@ import { addressesOf } from './peer-links-io.ts';
 import type { PeerLinksOptions } from './peer-links-io.ts';
 import { CLOSE_GOING_AWAY } from './socket-options.ts';
 
-/** A quick answer is not important, and a refused node will be refused again for a while. */
+/** The pause between two requests to the same node. Retrying sooner would only get the same refusal. */
 const PAUSE_MS = 1_000;
 
 export interface PlaceSeekerHandlers {
-  /** The node is a member. */
+  /** Called when a peer answers that this node is a member of its cluster. */
   admitted(genesis: Genesis, membership: Membership, index: LogIndex): void;
-  /** A node has refused the request, or does not know the answer. */
+  /** Called when a peer has refused the request, or does not know the answer. */
   refused(peer: string, why: string, code: ErrorCode): void;
 }
 

@@ -16,12 +16,13 @@ export class Places {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #sureMs: number;
   readonly #arrivals = new Map<Socket, Arrival>();
-  /** Each set is in the order of arrival. */
+  /** The connections from each remote network, oldest first. */
   readonly #byNetwork = new Map<string, Set<Socket>>();
 
   /**
-   * During its first `sureMs` a connection is closed only for one from an address with fewer connections. Otherwise,
-   * when hundreds of clients connect at once, each new one would end an incomplete handshake, and none would succeed.
+   * `max` is the connection limit. A connection younger than `sureMs` is closed only to admit one from a network with
+   * fewer connections. Otherwise, when hundreds of clients connect at once, each new connection would abort an
+   * unfinished handshake, and none would succeed.
    */
   constructor(max: number, clock: Pick<Clock, 'now'>, sureMs: number) {
     this.#max = max;
@@ -34,8 +35,8 @@ export class Places {
   }
 
   /**
-   * Returns the connection to close: the oldest one of the network with the most connections, or the new one itself.
-   * Returns null while there is room.
+   * Counts a new connection. If the limit is exceeded, returns the connection to close: the oldest one of the network
+   * with the most connections, or the new one itself. Returns null while there is room.
    */
   take(socket: Socket): Socket | null {
     if (this.#arrivals.has(socket)) return null;
@@ -56,7 +57,7 @@ export class Places {
     return this.#clock.now() - (this.#arrivals.get(socket)?.at ?? 0);
   }
 
-  /** Returns false if the connection was not counted. */
+  /** Stops counting the connection. Returns false if it was not counted. */
   free(socket: Socket): boolean {
     const network = this.#arrivals.get(socket)?.network;
     if (network === undefined) return false;
@@ -67,7 +68,7 @@ export class Places {
     return true;
   }
 
-  /** In the order of arrival. */
+  /** Returns all counted connections, oldest first. */
   all(): readonly Socket[] {
     return [...this.#arrivals.keys()];
   }

@@ -12,8 +12,8 @@ export function sendRefusal(response: ServerResponse, refusal: HttpRefusal): voi
 }
 
 /**
- * For sockets without a response object (upgrades, and data that is not HTTP). The reason is also in the status line,
- * because WebSocket clients report that and rarely the body.
+ * Returns a complete HTTP error response as text, for sockets without a response object (upgrades, and data that is not
+ * HTTP). The reason is also in the status line, because WebSocket clients report that line and rarely the body.
  */
 export function rawRefusal(refusal: HttpRefusal): string {
   const body = bodyOf(refusal);

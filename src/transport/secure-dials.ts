@@ -8,11 +8,11 @@ import type { DialledSocket, DialPeer } from './frame-socket.ts';
 import { nodeNamed } from './keys.ts';
 
 export interface PeerTrust {
-  /** Called for each connection, because certificates are renewed. */
+  /** Returns the current TLS context. Called for each new connection, because certificates may be renewed. */
   context(): SecureContext;
   /**
-   * Returns null if the certificate is accepted now, or OpenSSL's code for what is wrong. Intermediate CAs follow the
-   * certificate.
+   * Returns null if the certificate chain is accepted now, or else OpenSSL's error code. `shown` is the peer's
+   * certificate, followed by its intermediate CAs.
    */
   faultOf(shown: readonly X509Certificate[]): string | null;
 }
@@ -25,11 +25,13 @@ export class SecureDials {
     this.#trust = trust;
   }
 
-  /** Sends nothing before the node has shown the certificate of this id. */
+  /**
+   * Connects to the node `id` over TLS. Sends no request until the peer has presented a valid certificate for that id.
+   */
   readonly dial: DialPeer = (address, frameBytesMax, id) => {
     const socket = dial('wss', address, frameBytesMax, {
       secureContext: this.#trust.context(),
-      // The host name is not checked, because a node may have any.
+      // Check the node id in the certificate instead of the host name, because a node may run under any host name.
       checkServerIdentity: (_host, certificate) => {
         const shown = chainFrom(certificate);
         const refusal = otherNode(nodeNamed(certificate), id) ?? this.#refusal(shown);
@@ -41,7 +43,9 @@ export class SecureDials {
     return socket;
   };
 
-  /** Call this after the CA or the list of revoked certificates has changed. */
+  /**
+   * Closes connections whose certificate is no longer accepted. Call this after the CA or the revocation list changed.
+   */
   renew(): void {
     for (const [socket, shown] of this.#shown) if (this.#refusal(shown) !== undefined) socket.terminate();
   }
@@ -59,7 +63,7 @@ function otherNode(named: string | null, id: string): Error | undefined {
   return new QuorateError('WRONG_NODE', `the certificate is that of ${whose}, not of ${id}`);
 }
 
-/** Node.js links each certificate to its issuer. A CA is its own issuer. */
+/** Returns the certificate followed by its issuers. The chain ends at the root CA, which is its own issuer. */
 function chainFrom(certificate: DetailedPeerCertificate | object): readonly X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (let each = certificate; 'raw' in each && Buffer.isBuffer(each.raw); ) {

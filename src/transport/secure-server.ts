@@ -15,16 +15,17 @@ interface Handshake {
 }
 
 export interface SecureServerEvents {
-  /** `before` is the TCP socket below TLS, as the server's `connection` event reports it. */
+  /** Called after the TLS handshake. `before` is the underlying TCP socket from the server's `connection` event. */
   secured(socket: TLSSocket, before: Socket): void;
   /** The client has chosen HTTP/2 (ALPN). Called after `secured`. */
   http2(socket: TLSSocket): void;
-  /** The connection is closed or about to be. */
+  /** Called when a TLS handshake has failed. The connection is closed or about to be. */
   failed(error: Error): void;
 }
 
 /**
- * Every client is asked for a certificate, but those without one are accepted too. `certificateOf` returns the result.
+ * Creates an HTTPS server that asks every client for a certificate, but also accepts clients without a valid one. Use
+ * `certificateOf` to see what a client presented.
  */
 export function createSecureServer(
   options: ServerOptions,
@@ -43,10 +44,10 @@ export function createSecureServer(
   };
   server.on('connection', (socket: Socket) => {
     const origin = originOf(socket);
-    // The time limit begins with the connection, whatever is sent.
+    // The handshake timeout runs from the start of the connection, and is not extended when data arrives.
     const cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
     handshakes.set(origin, { socket, cancel });
-    // TLS reports the same error.
+    // Ignore errors on the TCP socket, because the TLS layer reports them too.
     socket.on('error', () => {});
     socket.once('close', () => {
       cancel();
@@ -54,7 +55,7 @@ export function createSecureServer(
     });
   });
   server.on('secureConnection', (socket) => {
-    // Node's HTTP server would read from the connection, and could not give it back.
+    // Keep HTTP/2 connections away from Node's HTTP/1.1 server, which would consume their data.
     if (socket.alpnProtocol !== 'h2') for (const speak of speakHttp) speak.call(server, socket);
     const before = ended(socket);
     if (before !== null) events.secured(socket, before);

@@ -1,18 +1,16 @@
 /** The options of all WebSockets between nodes and clients, on both sides. */
 import type { FrameSocket } from './frame-socket.ts';
 
-/** RFC 6455 §7.4.1. */
+/** The WebSocket close code for an endpoint that is shutting down (RFC 6455 §7.4.1). */
 export const CLOSE_GOING_AWAY = 1001;
 export const CLOSE_POLICY = 1008;
-/** Registered with IANA for this purpose. */
+/** The WebSocket close code "Unauthorized", as registered with IANA. */
 export const CLOSE_UNAUTHORIZED = 3000;
 
 /** A control frame has at most 125 bytes, two of them for the code (RFC 6455 §5.5). */
 const CLOSE_REASON_BYTES_MAX = 123;
 
-/**
- * The smallest segment that IPv4 must transport. Data on a very slow connection arrives in pieces of about this size.
- */
+/** About the smallest TCP segment that IPv4 must transport. On a very slow connection data arrives in such pieces. */
 const SEGMENT_BYTES = 512;
 
 export interface SocketLimits {
@@ -31,8 +29,8 @@ export function socketLimits(frameBytesMax: number): SocketLimits {
     // Quorate never fragments messages. The default of 16,384 would allow an attacker to use much memory with tiny
     // fragments.
     maxFragments: 16,
-    // The largest frame must be accepted even if it arrives in small segments. With the recommended 1,024 it would fail
-    // at 1.4 MiB.
+    // The largest frame must be accepted even if it arrives in small TCP segments. With the recommended limit of 1,024
+    // chunks, frames above 1.4 MiB would fail.
     maxBufferedChunks: 1_024 + Math.ceil(frameBytesMax / SEGMENT_BYTES),
     closeTimeout: 5_000,
   };

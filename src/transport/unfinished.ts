@@ -5,11 +5,13 @@
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 
-/** The memory of a buffer in addition to its bytes, because a client may send each byte separately. */
+/**
+ * The estimated memory overhead of each received buffer. It is counted because a client may send each byte separately.
+ */
 const PIECE_BYTES = 512;
 /**
- * Up to this many bytes after a complete message are not counted. They may be the headers of its frames, of which there
- * are at most 16 (socket-options.ts).
+ * Fewer bytes than this that are left over after a complete message are not counted. They may be the headers of that
+ * message's fragments, of which there are at most 16 (socket-options.ts).
  */
 const REST_BYTES = 256;
 
@@ -26,7 +28,7 @@ export function tellUnfinished(webSocket: WebSocket, connection: Duplex): void {
   };
   webSocket.on('message', (data) => whole(Buffer.isBuffer(data) ? data.length : 0));
   for (const event of ['ping', 'pong'] as const) webSocket.on(event, ({ length }) => whole(length));
-  // `ws` has already read the piece, because its listener was added during the handshake.
+  // This listener runs after `ws` has processed the same data, because `ws` added its own listener first.
   connection.on('data', (piece: Buffer) => {
     bytes = Math.max(0, bytes + piece.length);
     if (pieces === 0 && bytes < REST_BYTES) bytes = 0;

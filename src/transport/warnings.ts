@@ -3,15 +3,17 @@ import type { Endpoint } from '../wire/endpoints.ts';
 import type { LinkWarning } from './peer-links-io.ts';
 
 const REPEAT_MS = 30_000;
-/** Unknown clients choose the content of warnings, so the memory for them is limited. */
+/**
+ * The most warnings that are remembered to suppress repeats. Untrusted senders can cause any number of different ones.
+ */
 const REMEMBERED_MAX = 256;
 
-/** The same limit as for a refusal (wire/shared-shapes.ts). */
+/** The most characters in a warning, the same limit as for the message of a refusal (wire/shared-shapes.ts). */
 const LENGTH_MAX = 4_096;
 /** Characters that move the cursor, colour the screen or change the direction of the text. */
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** Removes control characters, because the other side chose some of the words and people read them in a terminal. */
+/** Replaces control characters in a warning, because it may quote text from the peer and is read in a terminal. */
 export function legible(warning: LinkWarning): LinkWarning {
   const { peer, message } = warning;
   return { ...warning, peer: peer === null ? null : plain(peer), message: plain(message) };
@@ -21,7 +23,7 @@ function plain(text: string): string {
   return text.slice(0, LENGTH_MAX).replace(UNSEEN, '\uFFFD');
 }
 
-/** Passes each warning once, and again after half a minute, because connections are tried several times a second. */
+/** Suppresses repeats of a warning for 30 s, because a failing connection is retried several times a second. */
 export class WarningFilter {
   readonly #saidAt = new Map<string, number>();
 
