@@ -6,7 +6,7 @@ import { Driver } from './requests/driver.ts';
 import type { ConnectOptions } from './arguments/options.ts';
 import type { Platform } from './requests/platform.ts';
 
-/** `connect` for every platform. */
+/** The platform-independent part of `connect`. */
 export async function connectOn(platform: Platform, url: string, options: ConnectOptions): Promise<Db> {
   const { timeoutMs, signal, lazy, tls, accessToken, ...engine } = connectOptions(options);
   const seeds = new Set(parseEndpoints(textOf(url)).map(formatEndpoint));
@@ -18,7 +18,7 @@ export async function connectOn(platform: Platform, url: string, options: Connec
   return new Db(driver, timeoutMs, platform.who());
 }
 
-/** Programs without types may pass anything. */
+/** Checks that the URL is a string, since JavaScript callers can pass any value. */
 function textOf(url: string): string {
   if (typeof url === 'string') return url;
   const message = `the addresses of a cluster are one text, such as "${DEFAULT_ENDPOINTS}", not ${shown(url)}`;

@@ -35,11 +35,11 @@ const NO_OPTIONS = {};
 export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   readonly #calls: Calls;
   readonly #tools: Tools;
-  /** Leases without a handle, by their ids. */
+  /** Grants, renews, inspects and revokes leases by id. For a lease that renews itself, use `db.lease`. */
   readonly leases: Leases;
   /** Prefixes under which every write needs the token of a lock. */
   readonly fences: Fences;
-  /** The sessions of all clients. */
+  /** Lists and closes the sessions of all clients. */
   readonly sessions: Sessions;
 
   /** Use `connect`. */
@@ -54,9 +54,9 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Ends the history below a revision, which is then the oldest that can be read. Nodes do so by themselves, after an
-   * hour or a million revisions by default. With the present revision plus one, all history ends and deleted keys take
-   * no more space.
+   * Discards the history before `revision`, which becomes the oldest readable revision. Nodes also compact
+   * automatically, by default after an hour or a million revisions. Passing the current revision plus one discards all
+   * history, so that deleted keys take no more space.
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
     checkNames('call', options);
@@ -115,7 +115,7 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
     return new Queue(this.#tools, name);
   }
 
-  /** Checks whether a lock is still held, to protect resources outside of Quorate. */
+  /** Checks whether a fencing token still belongs to the lock's holder. Use it to protect resources outside Quorate. */
   async verify(grant: Grant, options: CallOptions = NO_OPTIONS): Promise<Verification> {
     return await this.fences.verify(grant, options);
   }

@@ -38,7 +38,7 @@ declare class WebSocket {
   close(): void;
 }
 
-/** Close code for refused credentials, since a page cannot read the HTTP status. */
+/** The WebSocket close code with which a node refuses credentials. A page cannot read the HTTP status 401. */
 const UNAUTHORIZED = 3000;
 
 const openSocket: OpenSocket = (url, subprotocol, events, line = null) => {
@@ -49,8 +49,8 @@ const openSocket: OpenSocket = (url, subprotocol, events, line = null) => {
     if (isBuffer(data)) events.frame(new Uint8Array(data));
     else events.malformed('a text frame');
   });
-  // `close` follows in any case and has no reason either. Without this listener, replacements for the browser's class
-  // would throw.
+  // Errors are ignored: a `close` event always follows, and the error event carries no reason. The listener is needed
+  // because some WebSocket polyfills throw without one.
   socket.addEventListener('error', () => {});
   socket.addEventListener('close', ({ code, reason }) => {
     const why = reason === '' ? `the connection was closed (${code})` : reason;
@@ -62,7 +62,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, line = null) => {
   };
 };
 
-/** Also true for buffers of another realm, as in simulated browsers. */
+/** Whether `data` is an ArrayBuffer. Unlike `instanceof`, this works across realms, as in simulated browsers. */
 function isBuffer(data: unknown): data is ArrayBuffer {
   return Object.prototype.toString.call(data) === '[object ArrayBuffer]';
 }

@@ -26,7 +26,7 @@ export * from './public-names.ts';
  * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all have refused. `quorates://` uses TLS.
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
-  // Reports a wrong folder at once, before any connection.
+  // Read the certificate folder now, so that a wrong path is reported before any connection is attempted.
   if (typeof options.tls === 'string') readTlsFolder(options.tls);
   return await connectOn(node, url, options);
 }
@@ -41,8 +41,8 @@ const openSocket: OpenSocket = (url, subprotocol, events, line = null) => {
       request.once('socket', endUnlessConnected);
       request.end();
     },
-    // Masks protect web caches from pages that choose the bytes they send (RFC 6455 §10.3). A program may use zeros,
-    // which cost nothing.
+    // WebSocket masking protects proxies from bytes chosen by untrusted web pages (RFC 6455 §10.3). A Node.js program
+    // is not such a page, so it uses a mask of zeros, which saves the masking work.
     generateMask: (mask) => mask.fill(0),
   });
   const end = new End();
@@ -60,7 +60,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, line = null) => {
     if (isBinary && isBytes(data)) events.frame(data);
     else events.malformed('a text frame');
   });
-  // Always followed by `close`.
+  // Only record the error: `ws` always emits `close` afterwards, which reports it.
   socket.on('error', (error) => {
     const failure = tlsFailure(error, tls.ca !== undefined);
     end.because(failure?.message ?? messageOf(error), failure?.code);
@@ -96,11 +96,11 @@ function certificates(tls: string | TlsOptions): ClientOptions {
   return { ca, cert, key };
 }
 
-/** Time for a TCP connection. TCP repeats lost packets so late that a new attempt is faster. */
+/** Timeout for the TCP handshake. TCP resends lost packets so late that a new attempt is faster than waiting. */
 const CONNECT_MS = 2_000;
 
 function endUnlessConnected(socket: TcpSocket): void {
-  // Looks once more after the next turn: this process may have been too busy to notice the connection.
+  // Check one event loop turn after the timeout: this process may have been too busy to notice the connection.
   const look = (): void =>
     void setImmediate(() => {
       if (socket.connecting) socket.destroy(new Error(`no connection within ${CONNECT_MS} ms`));
@@ -108,7 +108,7 @@ function endUnlessConnected(socket: TcpSocket): void {
   setTimeout(look, CONNECT_MS).unref();
 }
 
-/** Time for an orderly close. A node that hangs does not answer it. */
+/** Timeout for the WebSocket closing handshake, which a hung node never answers. The socket is then destroyed. */
 const FAREWELL_MS = 500;
 
 class NodeSocket implements Socket {
@@ -119,7 +119,7 @@ class NodeSocket implements Socket {
   }
 
   send(frame: Uint8Array): void {
-    // A failure closes the socket and is reported there.
+    // Send errors need no handling here: they close the socket, and the `close` event reports them.
     if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(frame);
   }
 
@@ -130,7 +130,7 @@ class NodeSocket implements Socket {
   }
 }
 
-/** If a name has several addresses, the error contains one error for each and has no message. */
+/** Returns an error's message. For a host with several addresses, Node.js gives an AggregateError without a message. */
 function messageOf(error: Error): string {
   if (error instanceof AggregateError) {
     return error.errors.map((each) => (each instanceof Error ? each.message : String(each))).join(', ');

@@ -5,7 +5,10 @@ import { TLS_FILES } from '../wire/defaults.ts';
 import { QuorateError } from '../wire/errors.ts';
 import type { TlsOptions } from './arguments/options.ts';
 
-/** Throws INVALID_ARGUMENT. With an access token, a certificate is not required. */
+/**
+ * Reads the CA, certificate and key from a folder; throws INVALID_ARGUMENT if it cannot. Certificate and key may both
+ * be absent, as for a client with an access token.
+ */
 export function readTlsFolder(folder: string): TlsOptions {
   const ca = textOf(folder, TLS_FILES.ca);
   const cert = textOf(folder, TLS_FILES.cert);

@@ -80,7 +80,7 @@ export function checkNames(kind: keyof typeof NAMES, options: object): void {
   }
 }
 
-/** `kind`: null if the names depend on the call. */
+/** Throws unless `options` is an object. `kind` selects the option names for the error message; null lists none. */
 function checkIsObject(options: unknown, kind: keyof typeof NAMES | null): void {
   if (typeof options === 'object' && options !== null) return;
   const like = kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...NAMES[kind]].join(', ')}`;
@@ -105,7 +105,7 @@ export function callLimits(options: CallOptions, defaultTimeoutMs: number): Call
   return { timeoutMs: timeoutOf(timeoutMs), signal };
 }
 
-/** By its methods, since some programs use their own implementation. */
+/** Recognizes an AbortSignal by its properties and not with `instanceof`, since some programs use a polyfill. */
 function isSignal(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'aborted' in value && 'addEventListener' in value;
 }
@@ -115,7 +115,7 @@ export function listOf<T>(name: string, list: readonly T[]): readonly T[] {
   throw invalid(`${name} is a list, not ${shown(list)}`);
 }
 
-/** Shows a value in a message, so that 5, 5n and "5" differ. Works for every value, also for objects without a text. */
+/** Formats a value for an error message, so that 5, 5n and "5" differ. Never throws, even if there is no `toString`. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'bigint') return `${value}n`;
@@ -165,7 +165,7 @@ export function connectOptions(options: ConnectOptions): CheckedConnectOptions {
   };
 }
 
-/** Returns the object itself, since its getters may return renewed certificates. */
+/** Checks the `tls` option. It is not copied, because its getters may later return renewed certificates. */
 function tlsOf(tls: string | TlsOptions | undefined): string | TlsOptions | null {
   if (tls === undefined) return null;
   if (typeof tls === 'string') return tls;
@@ -173,7 +173,7 @@ function tlsOf(tls: string | TlsOptions | undefined): string | TlsOptions | null
   return tls;
 }
 
-/** The message never contains the token. */
+/** Checks the access token. The error message omits the token, because it is a secret. */
 function tokenOf(token: string | undefined): string | null {
   if (token === undefined) return null;
   if (typeof token === 'string' && TOKEN.test(token)) return token;
@@ -183,7 +183,7 @@ function tokenOf(token: string | undefined): string | null {
 export interface ReadTerms {
   readonly level: WantedLevel;
   readonly minRevision: number;
-  /** Null for the present. */
+  /** The revision to read at; null to read the current state. */
   readonly atRevision: number | null;
 }
 
@@ -195,7 +195,9 @@ export function readTerms({ level, maxStalenessMs, minRevision = 0, atRevision }
   };
 }
 
-/** 1 is the revision of an empty store. */
+/**
+ * Checks the option `atRevision` and returns null if it is absent. Its minimum is 1, the revision of an empty store.
+ */
 export function revisionTerm(atRevision: number | undefined): number | null {
   return atRevision === undefined ? null : wholeNumber('atRevision', atRevision, 1);
 }
@@ -204,7 +206,7 @@ export interface ScanTerms extends Pick<ScanQuery, 'limit' | 'reverse' | 'keysOn
   readonly filter: RevisionFilter | undefined;
 }
 
-/** `limit` 0 means no limit. */
+/** Checks the options of a scan. In the result, a `limit` of 0 means no limit. */
 export function scanTerms({
   limit,
   reverse,
@@ -219,7 +221,7 @@ export function scanTerms({
   };
 }
 
-/** Returns undefined without bounds; a page then holds as many records as it can. */
+/** Converts revision bounds to a filter, in which 0 means unbounded. Returns undefined if no bound is given. */
 export function filterOf(bounds: RevisionBounds): RevisionFilter | undefined {
   const bound = (name: RevisionBound): number =>
     bounds[name] === undefined ? 0 : wholeNumber(name, bounds[name], 1);
@@ -245,7 +247,7 @@ export function conditionsOf(options: PutOptions & DeleteOptions): readonly Cond
   return conditions;
 }
 
-/** Returns the lease of a key after a put. */
+/** Returns the `lease` field of a put operation: a lease id, `'keep'` for the key's current lease, or no field. */
 export function leaseOf(options: LeaseChoice): { readonly lease?: bigint | 'keep' } {
   const keeps = flag('keepLease', options.keepLease, false);
   if (!('lease' in options)) return keeps ? { lease: 'keep' } : {};

@@ -3,7 +3,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Value } from './values.ts';
 import { strictDecoder } from '../../wire/text-coders.ts';
 
-/** `In`: the values that writes take. `Out`: the values that entries have. */
+/** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
 export interface Codec<In, Out = In> {
   /** If this throws, the call rejects with INVALID_ARGUMENT and the error as `cause`. Nothing is written. */
   encode(value: In): Value;
@@ -14,7 +14,7 @@ export interface Codec<In, Out = In> {
 /** No conversion: text or bytes in, bytes out. */
 export const PLAIN: Codec<Value, Uint8Array> = { encode: (value) => value, decode: (bytes) => bytes };
 
-/** Refuses `json` in place of `json()`, which would otherwise fail with the first value. */
+/** Throws if `codec` is not a codec. This catches `json` in place of `json()` before the first value is encoded. */
 export function checkedCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
   if (isCodec(codec)) return codec;
   throw new QuorateError('INVALID_ARGUMENT', 'a codec needs encode and decode: use json()');
@@ -24,7 +24,7 @@ function isCodec(codec: unknown): boolean {
   return typeof codec === 'object' && codec !== null && 'encode' in codec && 'decode' in codec;
 }
 
-/** A byte order mark is kept in text, but is not valid JSON. */
+/** Removes a leading byte order mark, which the text decoders keep but `JSON.parse` refuses. */
 export function withoutMark(text: string): string {
   return text.replace(/^\uFEFF/u, '');
 }

@@ -63,15 +63,15 @@ export class Entry<Out = Uint8Array> {
     return lenientDecoder.decode(this.valueBytes);
   }
 
-  /** Parses the value as JSON. Throws a SyntaxError if it is none. The type `T` is not checked. */
+  /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. The type `T` is not checked. */
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- that is what the sentence above says
   json<T = unknown>(): T {
     return JSON.parse(withoutMark(this.text()));
   }
 
   /**
-   * For `JSON.stringify`: the value as text, or as `{ b64: … }` if it is not UTF-8, and the lease as digits. HTTP and
-   * the command line show the same.
+   * Returns the form for `JSON.stringify`: the value as text, or as `{ b64: … }` if it is not UTF-8, and the lease id
+   * as a decimal string. The HTTP API and the command line use the same form.
    */
   toJSON(): EntryJson {
     const { key, createRevision, modRevision, version, lease } = this;

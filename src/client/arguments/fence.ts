@@ -6,7 +6,9 @@ import { wholeNumber } from './checked-options.ts';
 import { keyBytes, keyText } from './keys.ts';
 import type { FenceChoice, Grant, Line } from './options.ts';
 
-/** Adds the ticket to a FENCED error, since a program may hold several locks. */
+/**
+ * If `write` fails with FENCED, adds the key of the fence's ticket to the message: a program may hold several locks.
+ */
 export function withTicketNamed<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;
   return write.catch((error: unknown) => {

@@ -19,21 +19,23 @@ export type Key = string | Uint8Array;
 /** The longest key that an operation can hold, whatever the limit of a node is. */
 const KEY_BYTES_FORMAT_MAX = 0xffff;
 
-/** Up to this length a loop is faster than TextEncoder. */
+/** Up to this many characters, a loop encodes ASCII text faster than TextEncoder. */
 const SHORT = 64;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const ESCAPES = 0xdc00;
 
 const NO_PREFIX: Uint8Array = new Uint8Array(0);
 
-/** Returns the bytes of a key, as a copy. `prefix`: that of the namespace. */
+/**
+ * Returns a copy of the key's bytes, preceded by the namespace's `prefix`. Throws if the result is empty or too long.
+ */
 export function keyBytes(key: Key, bytesMax: number | undefined, prefix = NO_PREFIX): Uint8Array {
   const bytes = boundBytes(key, bytesMax, prefix);
   if (bytes.length === 0) throw new QuorateError('INVALID_ARGUMENT', 'a key has at least one byte');
   return bytes;
 }
 
-/** The same for the bound of a range, which may be empty. */
+/** Like `keyBytes`, but for the start or end of a range, which may be empty. */
 export function boundBytes(
   key: Key,
   bytesMax: number = KEY_BYTES_FORMAT_MAX,
@@ -83,9 +85,7 @@ function bytesOfText(text: string): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
-/**
- * Returns null if the text is not all ASCII. Ten times as fast as TextEncoder, which allocates memory for each result.
- */
+/** Encodes ASCII text; returns null for any other text. Ten times as fast as TextEncoder for short keys. */
 function bytesOfAscii(text: string): Uint8Array | null {
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at += 1) {
@@ -104,7 +104,7 @@ export function keyText(bytes: Uint8Array): string {
   }
 }
 
-/** Takes the longest valid sequence at each position, and escapes a byte where there is none. */
+/** Decodes bytes that are not valid UTF-8: valid sequences become text, and each other byte a lone surrogate. */
 function escapedText(bytes: Uint8Array): string {
   let text = '';
   let at = 0;

@@ -1,6 +1,6 @@
 /**
- * Makes a result work with `JSON.stringify`, which has no bigint: its bigints are shown as digits. Programs still read
- * them as bigint.
+ * Adds a `toJSON` method that writes the result's bigint fields as decimal strings, because `JSON.stringify` throws on
+ * a bigint. The fields themselves stay bigints.
  */
 export function loggable<T extends object>(result: T): T {
   return Object.defineProperty(result, 'toJSON', { value: withDigits });

@@ -12,8 +12,8 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Ends the waiting: the call rejects with ABORTED and the signal's reason as `cause`. It undoes nothing. A write that
-   * was sent has outcome `unknown`: it may have been applied, or may still be.
+   * Stops waiting for the call, which rejects with ABORTED and the signal's reason as `cause`. Nothing is undone: a
+   * write that was sent has outcome `unknown`, so it may have been applied, or may still be.
    *
    * @default none
    */
@@ -31,7 +31,8 @@ export interface ReadOptions extends CallOptions {
   readonly level?: ReadLevel | undefined;
 
   /**
-   * For `bounded` reads: how old the state may be, in milliseconds. Writes that were acknowledged earlier are in it.
+   * For `bounded` reads: the greatest allowed age of the state, in milliseconds. The read sees every write that was
+   * acknowledged longer ago than this.
    *
    * @default none: required for `bounded`, and refused for other levels
    */
@@ -55,15 +56,15 @@ export interface ReadOptions extends CallOptions {
 
 /** Conditions for a write, checked when it is applied. If one does not hold, the call rejects with CONFLICT. */
 export interface KeyConditions {
-  /** The key was last put at exactly this revision. `undefined` is refused. */
+  /** Requires that the key's `modRevision` equals this value. Passing `undefined` is an error. */
   readonly ifRevision?: number;
-  /** The key was put exactly this many times since it was created. `undefined` is refused. */
+  /** Requires that the key was put exactly this many times since it was created. Passing `undefined` is an error. */
   readonly ifVersion?: number;
 }
 
 /** The lease of the key after the put. Without an option, the key belongs to no lease. */
 export interface LeaseChoice {
-  /** A lease, or its id. The key is deleted when the lease ends. `undefined` is refused. */
+  /** A lease, or its id. The key is deleted when the lease ends. Passing `undefined` is an error. */
   readonly lease?: bigint | { readonly id: bigint };
 
   /**
@@ -75,7 +76,7 @@ export interface LeaseChoice {
 }
 
 export interface GrantOptions extends CallOptions {
-  /** How long the lease lives without being renewed, in whole milliseconds from 100. */
+  /** How long the lease lives without being renewed, in whole milliseconds; at least 100. */
   readonly ttlMs: number;
 
   /**
@@ -86,19 +87,21 @@ export interface GrantOptions extends CallOptions {
   readonly id?: bigint | undefined;
 }
 
-/** A lock or an election by its name, or the prefix of any tickets. */
+/**
+ * Names a line of waiting programs: a lock or an election by its name, or any line by the key prefix of its tickets.
+ */
 export type Line = { readonly lock: string } | { readonly election: string } | { readonly line: Key };
 
 /**
- * A lock with its fencing token. The handle of a lock or an election is one. In another process, use its `line` and
- * `token`.
+ * A lock or an election together with a fencing token. The handles that `db.lock` and `campaign` return are Grants.
+ * Another process can build a Grant from a handle's `line` and `token`.
  */
 export type Grant = Line & { readonly token: number };
 
 export interface FenceChoice {
   /**
-   * The write takes effect only while this is the newest token of the lock. Otherwise it rejects with FENCED;
-   * `details.current` is the token of the holder. `undefined` is refused.
+   * The write takes effect only while this grant's token is that of the lock's current holder. Otherwise it rejects
+   * with FENCED, and `details.current` is the holder's token. Passing `undefined` is an error.
    */
   readonly fence?: Grant;
 }
@@ -117,14 +120,14 @@ export interface TicketChoice {
 
 export interface PutOptions extends CallOptions, KeyConditions, LeaseChoice, FenceChoice, TicketChoice {
   /**
-   * Only creates the key.
+   * Rejects with CONFLICT if the key already exists.
    *
    * @default false
    */
   readonly ifAbsent?: boolean | undefined;
 
   /**
-   * Only replaces a value.
+   * Rejects with CONFLICT if the key does not exist.
    *
    * @default false
    */
@@ -138,7 +141,7 @@ export interface PutOptions extends CallOptions, KeyConditions, LeaseChoice, Fen
   readonly returnPrevious?: boolean | undefined;
 }
 
-/** Conditions apply to the delete of a single key; a range takes none. */
+/** Options of `delete`. Conditions are allowed only when a single key is deleted, not for a range. */
 export interface DeleteOptions extends CallOptions, KeyConditions, FenceChoice {
   /**
    * Rejects with CONFLICT if the key does not exist.
@@ -155,10 +158,10 @@ export interface DeleteOptions extends CallOptions, KeyConditions, FenceChoice {
   readonly returnPrevious?: boolean | undefined;
 }
 
-/** `timeoutMs` applies to all attempts together, `fence` to every write. */
+/** Options of `transact`. `timeoutMs` applies to all attempts together, and `fence` to every write. */
 export interface TransactOptions extends CallOptions, FenceChoice {
   /**
-   * How often the function runs at most, with growing pauses. Then the call rejects with CONFLICT.
+   * The greatest number of times that the function runs. If the last run conflicts too, the call rejects with CONFLICT.
    *
    * @default 16
    */
@@ -175,7 +178,7 @@ export interface RevisionBounds {
 
 export interface CountOptions extends ReadOptions, RevisionBounds {}
 
-/** `timeoutMs` applies to each page. */
+/** Options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
 export interface ScanOptions extends ReadOptions, RevisionBounds {
   /**
    * The largest number of entries, at least 1.
@@ -214,8 +217,8 @@ export interface TlsOptions {
 
 export interface ConnectOptions {
   /**
-   * Uses TLS, like `quorates://`, with these certificates: a folder that `quorate certs` made, or their content. Not in
-   * browsers, which have their own.
+   * Enables TLS, as `quorates://` does. Either the path of a folder that `quorate certs` made, or the certificates
+   * themselves. Not allowed in browsers, which use their own certificate store.
    *
    * @default none
    */
@@ -243,7 +246,7 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
 
   /**
-   * Resolves at once, and connects with the first call.
+   * If true, `connect` resolves at once, and the client connects when its first call is made.
    *
    * @default false
    */

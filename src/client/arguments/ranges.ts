@@ -14,7 +14,10 @@ export type Range = { readonly prefix: Key } | { readonly start: Key; readonly e
 
 const FORMS = 'a range is { prefix } or { start, end }';
 
-/** Checks the names of the fields, since a misspelt one must not select all keys. The range stays below `prefix`. */
+/**
+ * Converts a range to bytes, inside the namespace `prefix`. Unknown fields are refused, because a misspelt field must
+ * not select all keys.
+ */
 export function toKeyRange(range: Range, keyBytesMax: number | undefined, prefix?: Uint8Array): KeyRange {
   if (typeof range !== 'object' || range === null) throw invalid(`${FORMS}, not ${shown(range)}`);
   for (const field of Object.keys(range)) {
@@ -30,7 +33,7 @@ export function toKeyRange(range: Range, keyBytesMax: number | undefined, prefix
   return { start, end: endOf(range.end ?? '', keyBytesMax, prefix) };
 }
 
-/** An empty end means the last key (wire/client-protocol.ts), in a namespace the last one with its prefix. */
+/** Returns the end bound of a range. An empty `end` means up to the last key of the store, or of the namespace. */
 function endOf(end: Key, keyBytesMax: number | undefined, prefix: Uint8Array | undefined): Uint8Array {
   const isLast = boundBytes(end, keyBytesMax).length === 0;
   if (!isLast || prefix === undefined) return boundBytes(end, keyBytesMax, prefix);

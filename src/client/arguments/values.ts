@@ -5,7 +5,7 @@ import { encoder } from '../../wire/text-coders.ts';
 /** A string is stored as UTF-8. A lone surrogate, which UTF-8 cannot express, becomes U+FFFD. */
 export type Value = string | Uint8Array;
 
-/** Does not copy, since the bytes are encoded before the call returns. */
+/** Returns the bytes of a value and checks their size. They are not copied: the request is encoded synchronously. */
 export function valueBytes(value: Value, bytesMax: number | undefined): Uint8Array {
   const bytes = typeof value === 'string' ? encoder.encode(value) : checked(value);
   if (bytesMax === undefined || bytes.length <= bytesMax) return bytes;

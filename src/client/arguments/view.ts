@@ -1,4 +1,4 @@
-/** The keys of a namespace without their prefix, and values through a codec. */
+/** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
 import type { KeyRange, KvRecord } from '../../wire/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Codec } from './codec.ts';
@@ -19,7 +19,7 @@ export interface SizeLimits {
 
 export class View<In, Out> {
   readonly #limits: () => SizeLimits;
-  /** Undefined for the whole store. */
+  /** The key prefix of the namespace; undefined for the whole store. */
   readonly #prefix: Uint8Array | undefined;
   readonly #codec: Codec<In, Out>;
 
@@ -29,7 +29,7 @@ export class View<In, Out> {
     this.#prefix = prefix;
   }
 
-  /** Returns the namespace with this prefix inside of this one. */
+  /** Returns the view of a nested namespace: `prefix` is appended to this view's prefix. */
   below(prefix: Key): View<In, Out> {
     return new View(this.#limits, this.#codec, boundBytes(prefix, this.#limits().keyBytesMax, this.#prefix));
   }
@@ -42,12 +42,12 @@ export class View<In, Out> {
     return keyBytes(key, this.#limits().keyBytesMax, this.#prefix);
   }
 
-  /** Returns the text of a key, which is the same however the key was written. */
+  /** Returns the canonical text of a key, which is the same whether the key was given as a string or as bytes. */
   name(key: Key): string {
     return this.nameOf(this.key(key));
   }
 
-  /** The same for the bytes of a stored key. */
+  /** Returns the text of a stored key, without the namespace's prefix. */
   nameOf(key: Uint8Array): string {
     return keyText(key.subarray(this.#prefix?.length ?? 0));
   }
@@ -83,5 +83,5 @@ export class View<In, Out> {
   }
 }
 
-/** All keys, with values as they are. */
+/** The view without a namespace prefix and without a codec. */
 export const WHOLE_STORE: View<Value, Uint8Array> = new View(() => ({}), PLAIN);

@@ -59,7 +59,7 @@ export class Barrier {
     this.#parties = wholeNumber('parties', parties, 1);
   }
 
-  /** Programs that die or give up while waiting do not count. */
+  /** Waits until `parties` programs are waiting. Programs that die or give up while waiting do not count. */
   async wait(options: HoldOptions = {}): Promise<void> {
     await attempted(this.#tools, this.#line, options, async (attempt) => {
       const { lease, patience, who } = attempt;
@@ -70,10 +70,12 @@ export class Barrier {
       const mine = ticketText(this.#line, revision);
       try {
         await this.#ticketGone(mine, attempt);
-        // Fails if the ticket is gone because the lease ended.
+        // `revoke` fails if the lease has ended. The ticket then vanished with the lease, not because the barrier
+        // opened.
         await lease.revoke();
       } catch (error) {
-        // If the barrier opened for this program, the others have gone on and would not be there for another attempt.
+        // Ignore the error if the barrier did open for this program: the other parties have left, so a retry would
+        // hang.
         if (!(await this.#wasLetThrough(mine, revision, attempt))) throw error;
       }
     });
@@ -90,8 +92,8 @@ export class Barrier {
         await patience.change({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
         continue;
       }
-      // The program that sees all tickets deletes them in one revision, unless one has gone meanwhile. A transaction
-      // cannot check more than the oldest of very many.
+      // All parties have arrived: open the barrier by deleting their tickets in one revision, unless a ticket has
+      // vanished meanwhile. A transaction has a limited number of comparisons, so only the oldest tickets are checked.
       const here = tickets.slice(0, TXN_OPERATIONS_MAX);
       const when = here.map((key) => ({ key, operator: '>', version: 0 }) as const);
       const pass = { when, do: [{ delete: { start: this.#line, end: `${last}\0` } }] } as const;
@@ -99,12 +101,12 @@ export class Barrier {
     }
   }
 
-  /** Returns false also if that cannot be found out in time. */
+  /** Whether the barrier opened for the ticket `mine`. Also returns false if that cannot be determined in time. */
   async #wasLetThrough(mine: string, taken: number, { lease, patience }: Attempt): Promise<boolean> {
     const limits = patience.lastLook();
     let through = false;
     const look = async (): Promise<void> => {
-      // After this, the barrier can no longer open for this program.
+      // Ending the lease deletes the ticket, so the barrier can no longer open for this program afterwards.
       await lease.end();
       through = await this.#wentWithOthers(mine, taken, limits);
     };
@@ -115,7 +117,10 @@ export class Barrier {
     return through;
   }
 
-  /** An opening barrier deletes the tickets of all, a lease that ends only its own. */
+  /**
+   * Whether the ticket was deleted in the same revision as other tickets. That means that the barrier opened, because
+   * the end of a lease deletes only one ticket.
+   */
   async #wentWithOthers(ticket: string, taken: number, limits: CallLimits): Promise<boolean> {
     const { store, calls } = this.#tools;
     if ((await store.read(ticket, limits)).entry !== undefined) return false;
@@ -132,7 +137,7 @@ export class Barrier {
     try {
       await calls.awaited(find(), limits);
     } finally {
-      // Not `await using`, since the code that compilers generate for it is as large as this file.
+      // Closed by hand, because the helper code that compilers emit for `await using` is as large as this file.
       deletions.close();
     }
     return together >= Math.min(2, this.#parties);

@@ -9,7 +9,7 @@ import { lineText, ticketText, turn } from './line.ts';
 
 /**
  * A leader election: `await using leadership = await db.election('primary').campaign('10.0.0.1')`. A leader is returned
- * as an Entry: its value is what it proclaims, `createRevision` its fencing token.
+ * as an Entry, whose value is the value that the leader published and whose `createRevision` is its fencing token.
  */
 export class Election {
   readonly #tools: Tools;
@@ -21,7 +21,9 @@ export class Election {
     this.#line = lineText('election', name);
   }
 
-  /** Waits until this program leads. Candidates lead in the order in which they came. `value` is shown to everybody. */
+  /**
+   * Waits until this program leads. Candidates lead in order of arrival. Observers see `value` as the leader's value.
+   */
   async campaign(value: Value, options: Omit<HoldOptions, 'who'> = {}): Promise<Leadership> {
     checkNames('campaign', options);
     return await attempted(this.#tools, this.#line, options, async (attempt) => {
@@ -47,7 +49,7 @@ export class Election {
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry, void, undefined> {
     for (let told = 0; ; ) {
-      // In the order of their tickets. A Map keeps the place of a key that is set again.
+      // The candidates in ticket order. Setting an existing key of a Map does not change its position.
       const candidates = new Map<string, Entry>();
       const watch = this.#tools.store.watch({ prefix: this.#line }, { ...options, from: 'snapshot' });
       try {
@@ -79,13 +81,13 @@ export class Leadership extends Hold {
     this.#store = tools.store;
   }
 
-  /** Shows another value to everybody. Rejects with FENCED if another program leads. */
+  /** Changes the leader's value that observers see. Rejects with FENCED if this program no longer leads. */
   async proclaim(value: Value, options: CallOptions = {}): Promise<void> {
     const ticket = ticketText(this.line, this.token);
     await this.#store.put(ticket, value, { ...options, keepLease: true, fence: this });
   }
 
-  /** The same as `release`. */
+  /** Gives up the leadership. An alias of `release`. */
   async resign(): Promise<void> {
     await this.release();
   }

@@ -12,14 +12,14 @@ export interface FencedPrefixInfo {
   readonly prefix: string;
   /** The prefix of the tickets, such as `~lock/jobs/nightly#`. */
   readonly line: string;
-  /** The caller that set it, such as `token:ci`. */
+  /** The identity of the client that fenced the prefix, such as `token:ci`. */
   readonly caller: string;
 }
 
 export interface Verification {
-  /** Whether it was the newest token of its lock when the question was answered. */
+  /** Whether the token belonged to the lock's current holder when the cluster answered. */
   readonly holds: boolean;
-  /** The token of the holder at that time; undefined if there was none. */
+  /** The token of the lock's holder when the cluster answered; undefined if the lock was free. */
   readonly current: number | undefined;
 }
 
@@ -34,8 +34,8 @@ export class Fences {
   }
 
   /**
-   * Demands the newest token of this lock for every write under the prefix, from any client. Others reject with FENCED.
-   * If a key has several fenced prefixes, the longest one counts.
+   * Requires the current token of the lock `line` for every write under the prefix, from any client. A write without
+   * that token rejects with FENCED. If a key has several fenced prefixes, the longest prefix applies.
    */
   async set(prefix: Key, line: Line, options: CallOptions = NO_OPTIONS): Promise<void> {
     const operation = {
@@ -70,7 +70,7 @@ export class Fences {
     }
   }
 
-  /** The same as `db.verify`. */
+  /** Checks whether the grant's token still belongs to the lock's holder. `db.verify` calls this. */
   async verify(grant: Grant, options: CallOptions = NO_OPTIONS): Promise<Verification> {
     checkNames('call', options);
     const answer = await this.#calls.read(options, () => ({ type: 'fenceVerify', ...fenceFrom(grant) }));

@@ -1,4 +1,4 @@
-/** Notices when the ticket of a holder is deleted by anybody. Another program may then hold the lock. */
+/** Detects that a holder's ticket was deleted, by any client. Another program may then hold the lock. */
 import { QuorateError } from '../../wire/errors.ts';
 import type { Calls } from '../requests/calls.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/timing.ts';
@@ -8,8 +8,8 @@ import { toTarget } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';
 
 /**
- * Most tickets that are watched: a quarter of the watches that a node accepts from one connection. Others are read
- * three times in their time to live.
+ * Most tickets that are watched: a quarter of the watches that a node accepts from one connection. Further tickets are
+ * polled instead, three times per time to live of their lease.
  */
 const WATCHES_MAX = 256;
 
@@ -17,7 +17,7 @@ const NOTHING = (): void => {};
 
 export interface Ticket {
   readonly key: string;
-  /** The revision that created it. */
+  /** The revision that created the ticket. */
   readonly revision: number;
 }
 
@@ -31,9 +31,12 @@ export class Guards {
     this.#calls = calls;
   }
 
-  /** Ends when the lease is lost, which happens with its ticket, or when the returned function is called. */
+  /**
+   * Watches the ticket, and ends the lease if the ticket is deleted, which aborts `lease.lost`. Stops when the lease is
+   * lost or the returned function is called.
+   */
   guard(ticket: Ticket, lease: Lease): () => void {
-    // The end was already reported.
+    // The holder already knows that the lease is lost, so there is nothing to watch.
     if (lease.lost.aborted) return NOTHING;
     let undo = NOTHING;
     let isOver = false;
@@ -50,7 +53,7 @@ export class Guards {
       const seen = await this.#store.read(ticket.key).catch(() => null);
       if (isOver) return;
       if (seen === null) later();
-      // In a queue, the next worker puts the same key again.
+      // Compare the revision, not only existence: in a queue, the next worker creates the same key again.
       else if (seen.entry?.createRevision !== ticket.revision) gone();
       else watch(seen.revision + 1);
     };
@@ -70,7 +73,8 @@ export class Guards {
   }
 
   /**
-   * `ended`: called when the watch ends, because history no longer has what it needs or all nodes refuse this client.
+   * Calls `gone` when the key is deleted, and `ended` if the watch fails, for example after compaction. Returns a
+   * function that closes the watch.
    */
   #watch(key: string, from: number, gone: () => void, ended: (error: QuorateError) => void): () => void {
     const range = toTarget(key, undefined);

@@ -1,4 +1,4 @@
-/** A lock, election, permit or item that a program holds until it releases it or ends. */
+/** A lock, leadership, semaphore permit or queue item that a program holds until it releases it or exits. */
 import { QuorateError } from '../../wire/errors.ts';
 import { FAREWELL, type Calls } from '../requests/calls.ts';
 import { checkNames } from '../arguments/checked-options.ts';
@@ -9,7 +9,7 @@ import type { Value } from '../arguments/values.ts';
 import type { Guards } from './guards.ts';
 import { Patience, type WaitOptions } from './patience.ts';
 
-/** The parts that all kinds of coordination use. */
+/** The client components that locks, elections, semaphores, barriers and queues share. */
 export interface Tools {
   readonly store: Keyspace<Value, Uint8Array>;
   readonly calls: Calls;
@@ -21,8 +21,8 @@ export interface Tools {
 
 export interface HoldOptions extends WaitOptions {
   /**
-   * How long it remains after its program has crashed or was disconnected, in whole milliseconds from 100. While the
-   * program runs, it is renewed three times in this period.
+   * The time to live of the hold's lease: how long the hold outlasts a crash or disconnection of its program. In whole
+   * milliseconds, at least 100. The SDK renews the lease three times in this period.
    *
    * @default 10_000
    */
@@ -46,11 +46,11 @@ export interface Held {
 }
 
 /**
- * Held until it is released or lost. With `fence: held`, a write such as `db.put(key, value, { fence: held })` takes
- * effect only while it is held, whatever its holder believes.
+ * A handle for a lock or a similar resource, valid until it is released or lost. A write such as `db.put(key, value, {
+ * fence: held })` takes effect only while the cluster still counts this handle as the holder.
  */
 export class Hold implements AsyncDisposable {
-  /** The prefix of its tickets. With it and the token, another process can act for the holder. */
+  /** The key prefix of the lock's tickets. With `line` and `token`, another process can write for the holder. */
   readonly line: string;
   /** The fencing token: a revision that is higher than those of all earlier holders. */
   readonly token: number;
@@ -58,7 +58,7 @@ export class Hold implements AsyncDisposable {
   readonly #unguard: () => void;
   #released: Promise<void> | null = null;
 
-  /** Programs use `db.lock` and similar methods. `ticket` is the key that exists while it is held. */
+  /** Programs use `db.lock` and similar methods. `ticket` is the key that exists as long as the hold lasts. */
   constructor({ guards }: Tools, { line, token, ticket, lease }: Held) {
     this.line = line;
     this.token = token;
@@ -67,19 +67,21 @@ export class Hold implements AsyncDisposable {
   }
 
   /**
-   * Aborts when another program may hold it. This is at once if its key is deleted, for example when the whole store is
-   * cleared. Otherwise it is at most the time to live after the last successful renewal was sent, by this program's
-   * clock. The reason is a QuorateError. It does not abort after `release`.
+   * Aborts when another program may hold the lock: at once if the holder's ticket is deleted, for example when the
+   * whole store is cleared, and otherwise at most the time to live after the last successful renewal was sent, by this
+   * program's clock. The reason is a QuorateError. The signal does not abort after `release`.
    */
   get lost(): AbortSignal {
     return this.#lease.lost;
   }
 
-  /** The next waiting program gets it at once. If the cluster cannot be reached, it ends after its time to live. */
+  /**
+   * Releases the hold to the next waiting program. If the cluster is unreachable, it expires after its time to live.
+   */
   async release(): Promise<void> {
     this.#unguard();
-    // Also ends a lost one, because the cluster may still assign it to this program. But the caller need not wait for
-    // that.
+    // Revoke the lease even if it counts as lost, because the cluster may still have it. In that case the caller does
+    // not wait for the result.
     this.#released ??= this.#lease.end();
     if (!this.lost.aborted) await this.#released;
   }
@@ -89,7 +91,7 @@ export class Hold implements AsyncDisposable {
   }
 }
 
-/** An attempt to become a holder, with its limits. */
+/** One attempt to become a holder: its lease, its deadline and abort signal, and the text that names the program. */
 export interface Attempt {
   readonly lease: Lease;
   readonly patience: Patience;
@@ -121,7 +123,7 @@ export async function attempted<T>(
   }
 }
 
-/** The lease or the session had ended when the cluster received the write, or the session belongs to another name by now. */
+/** Errors of a write that arrived after its lease or session had ended, or after the client's identity had changed. */
 const TOO_LATE: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'SESSION_EXPIRED', 'SESSION_NOT_OWNED']);
 
 function isTooLate(error: unknown): boolean {

@@ -23,7 +23,7 @@ export function ticketText(line: string, token: number): string {
   return keyText(ticketKey(keyBytes(line, undefined), token));
 }
 
-/** Takes a ticket and returns its token when it is first in the line. */
+/** Creates a ticket in the line, waits until it is the first, and returns its fencing token. */
 export async function turn(
   { store }: Tools,
   line: string,

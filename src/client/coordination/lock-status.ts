@@ -15,11 +15,11 @@ export interface Contender {
 }
 
 export interface LockStatus {
-  /** Undefined if nobody holds the lock. */
+  /** The holder of the lock; undefined if the lock is free. */
   readonly holder: Contender | undefined;
   /** How long the holder keeps the lock without renewing its lease; undefined if there is no such lease. */
   readonly remainingMs: number | undefined;
-  /** In the order in which they will get the lock. */
+  /** The waiting programs, in the order in which they will get the lock. */
   readonly waiting: readonly Contender[];
 }
 
@@ -32,7 +32,7 @@ export async function lockStatus(
   const limits = calls.deadline(options);
   const line: Contender[] = [];
   for await (const ticket of store.scan({ prefix: lineText('lock', name) }, limits())) {
-    // Checks the remaining time, since a scan of thousands of tickets has a timeout for each page.
+    // Throws once the call's deadline has passed. The scan's own timeout applies only to each page.
     limits();
     line.push(loggable({ who: ticket.text(), token: ticket.createRevision, lease: ticket.lease }));
   }

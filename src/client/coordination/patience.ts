@@ -1,4 +1,4 @@
-/** Waits for other programs, with a timeout. */
+/** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
 import type { WatchFilter } from '../../wire/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type Calls, FAREWELL } from '../requests/calls.ts';
@@ -18,7 +18,7 @@ export interface WaitOptions extends CallOptions {
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Gives up. The call rejects with ABORTED and leaves no ticket.
+   * Stops waiting. The call rejects with ABORTED and removes its ticket.
    *
    * @default none
    */
@@ -39,7 +39,7 @@ export class Patience {
   readonly #until: number;
   readonly #signal: AbortSignal | undefined;
 
-  /** `line`: the prefix of the tickets, for messages. */
+  /** `line` is the key prefix of the tickets. It is used only in error messages. */
   constructor(calls: Calls, line: string, { timeoutMs, signal }: WaitOptions) {
     this.#calls = calls;
     this.#line = line;
@@ -50,7 +50,7 @@ export class Patience {
     this.#signal = limits.signal;
   }
 
-  /** Repeats a request that was refused because of overload, so that the program does not lose its place. */
+  /** Runs a request and retries it while it fails with OVERLOADED, so that the program keeps its place in the line. */
   async insist<T>(ask: (limits: CallLimits) => Promise<T>): Promise<T> {
     for (;;) {
       try {
@@ -62,7 +62,7 @@ export class Patience {
     }
   }
 
-  /** Returns the limits for the next request. Throws when the time is over. */
+  /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
   limits(): CallLimits {
     const leftMs = this.#until - this.#calls.driver.now();
     if (leftMs > 0) return { timeoutMs: Math.min(leftMs, TIMEOUT_MS_MAX), signal: this.#signal };
@@ -70,15 +70,15 @@ export class Patience {
     throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
   }
 
-  /** Returns limits for a request that must be made even when the time is over or the caller has aborted. */
+  /** Returns the timeout and signal for a cleanup request, which must run even after the deadline or an abort. */
   lastLook(): CallLimits {
     const isLate = this.#until - this.#calls.driver.now() < FAREWELL.timeoutMs;
     return isLate || this.#signal?.aborted === true ? FAREWELL : this.limits();
   }
 
   /**
-   * Resolves when there was such a change, but also when the time is over, the caller aborts, or history no longer has
-   * it. So callers have to look again. Throws when `lost` aborts.
+   * Waits for a matching change. Also resolves at the deadline, on an abort, or if the revision was compacted, so the
+   * caller must read the state again. Throws when `lost` aborts.
    */
   async change({ in: target, from, filter }: Change, lost?: AbortSignal): Promise<void> {
     lost?.throwIfAborted();

@@ -6,7 +6,7 @@ import type { Value } from '../arguments/values.ts';
 import { attempted, type Held, Hold, type HoldOptions, type Tools } from './hold.ts';
 import { lineText, ticketText, turn } from './line.ts';
 
-/** Number of items to look at first. Most queues have fewer workers, so that one of these is free. */
+/** Number of items that the first read fetches. Most queues have fewer workers, so one of these items is free. */
 const FIRST_LOOK = 32;
 
 /**
@@ -94,8 +94,8 @@ export class Queue {
   }
 
   /**
-   * Usually takes one round trip, since all other workers wait meanwhile. Changes after `revision` are found by the
-   * watch.
+   * Returns the key of the first free item, or null, and the revision from which to watch for changes. It usually needs
+   * one round trip, which matters because all other workers wait meanwhile.
    */
   async #look(limits: CallLimits): Promise<{ readonly revision: number; readonly item: string | null }> {
     const first = { scan: { prefix: this.#items }, keysOnly: true, limit: FIRST_LOOK } as const;
@@ -108,7 +108,9 @@ export class Queue {
     return { revision, item: isKnown ? (free?.key ?? null) : await this.#firstFree(limits) };
   }
 
-  /** Reads the taken items first. An item that is released meanwhile is a later change, which the watch reports. */
+  /**
+   * Finds the first free item with full scans. An item released during the scans may be missed; the watch reports it.
+   */
   async #firstFree(limits: CallLimits): Promise<string | null> {
     const { store } = this.#tools;
     const taken = new Set<string>();
@@ -136,8 +138,8 @@ export class Job extends Hold {
   }
 
   /**
-   * Deletes the item. Rejects with FENCED if another worker has it by now. To store a result in the same step: `txn({
-   * do: [{ put, value, fence: job }, { delete: job.entry.key, fence: job }] })`.
+   * Deletes the item and releases the job. Rejects with FENCED if this worker no longer has the item. To store a result
+   * atomically: `txn({ do: [{ put, value, fence: job }, { delete: job.entry.key, fence: job }] })`.
    */
   async done(options: CallOptions = {}): Promise<void> {
     await this.#store.delete(this.entry.key, { ...options, fence: this });

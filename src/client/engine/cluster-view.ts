@@ -5,13 +5,13 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Link } from './link.ts';
 
-/** Addresses on which a node listens at all of its interfaces. Clients cannot connect to them. */
+/** Wildcard addresses: a node binds them to listen on all interfaces, but a client cannot connect to them. */
 const UNSPECIFIED = new Set(['0.0.0.0', '::']);
 
 export class ClusterView {
-  /** Set by the caller or by the first welcome. Other clusters are refused from then on. */
+  /** Set by the caller or by the first welcome message. From then on, nodes of other clusters are refused. */
   clusterId: string | null;
-  /** As reported by the last welcome; null before the first. */
+  /** The limits from the latest welcome message; null before the first welcome. */
   limits: ClientLimits | null = null;
   #term = 0;
   #membersIndex = -1;
@@ -29,10 +29,13 @@ export class ClusterView {
     return this.#members;
   }
 
-  /** Returns false if these members are older than the known ones. A node that is behind names former members. */
+  /**
+   * Records the term and the members that a node has reported. Returns false and keeps the known members if the
+   * reported membership is older, because a lagging node still lists former members.
+   */
   learn({ term, membersIndex, members }: Topology): boolean {
     this.#term = Math.max(this.#term, term);
-    // The same members may have other addresses by now.
+    // An older report is accepted if it lists the same members, because their addresses may have changed.
     if (membersIndex < this.#membersIndex && idsOf(members) !== idsOf(this.#members)) return false;
     this.#membersIndex = Math.max(this.#membersIndex, membersIndex);
     this.#members = members;
@@ -45,7 +48,8 @@ function idsOf(members: readonly TopologyMember[]): string {
 }
 
 /**
- * Returns the leader according to the highest term. The named node itself knows best: if it denies it, there is none.
+ * Returns the id of the leader that the connected nodes report for the highest term. Returns null if they report none,
+ * or if the reported leader itself says that it does not lead in that term.
  */
 export function leaderAmong(links: Iterable<Link>): string | null {
   let term = -1;
@@ -65,8 +69,8 @@ export function leaderAmong(links: Iterable<Link>): string | null {
 }
 
 /**
- * Returns the address of each member. A node that has just started does not know all of them yet; the known ones are
- * kept then.
+ * Returns a map from client address to member id. A node that has just started does not know every address yet; for a
+ * member without an address, the addresses of its existing endpoints are kept.
  */
 export function whereMembersAre(
   { members }: Topology,
@@ -82,7 +86,7 @@ export function whereMembersAre(
   return named;
 }
 
-/** Returns the address in the form in which endpoints are compared; null if it is unknown. */
+/** Returns the member's client address as normalized `host:port`; null if it is missing, invalid or a wildcard. */
 function addressOf(member: TopologyMember): string | null {
   if (member.client === '') return null;
   try {

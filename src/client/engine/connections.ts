@@ -19,10 +19,10 @@ import { DIAL_MS, DISCOVERED_MS, ENDPOINTS_MAX, type Millis } from './timing.ts'
 export interface ConnectionsOptions {
   /** At least one `host:port`. */
   readonly seeds: readonly string[];
-  /** Whether to connect to members that the nodes name. */
+  /** Whether to connect also to the members that the nodes report, in addition to the seeds. */
   readonly discover: boolean;
   readonly clusterId: string | null;
-  /** The name of this client for the nodes. */
+  /** The name that this client sends to the nodes in its hello message. */
   readonly clientName: string;
 }
 
@@ -34,7 +34,7 @@ export interface Dial {
 
 export interface ConnectionEvents {
   linkUp(link: Link): void;
-  /** No request in flight on this connection will be answered. */
+  /** Called when an open connection has ended. Its requests in flight will never be answered. */
   linkLost(link: Link, failure: QuorateError, now: Millis): void;
 }
 
@@ -83,7 +83,7 @@ export class Connections {
     return leaderAmong(this.links());
   }
 
-  /** Returns an open connection whose node has welcomed this client. */
+  /** Returns the link of a connection; undefined if the connection is closed or not yet welcomed by its node. */
   linkOf(connection: ConnectionId): Link | undefined {
     const phase = this.#byConnection.get(connection)?.phase;
     return phase?.kind === 'open' ? phase.link : undefined;
@@ -97,7 +97,7 @@ export class Connections {
     this.#outbox.add(connection, { type: 'hello', protocolMin: min, protocolMax: max, client, clusterId });
   }
 
-  /** The socket closed, or did not open. */
+  /** Handles a socket that has closed or failed to open. */
   lost(connection: ConnectionId, failure: QuorateError, now: Millis): void {
     const endpoint = this.#forget(connection);
     if (endpoint !== undefined) this.#ended(endpoint, failure, now);
@@ -147,7 +147,7 @@ export class Connections {
     this.#events.linkUp(link);
   }
 
-  /** Closes a second connection to the same node under another address. */
+  /** Closes a duplicate connection: its node is already connected under another address. */
   #dropTwin(endpoint: Endpoint, connection: ConnectionId, nodeId: string, now: Millis): void {
     this.#forget(connection);
     this.#hangUps.push(connection);
@@ -155,7 +155,7 @@ export class Connections {
     endpoint.left(now);
   }
 
-  /** The node refused the connection and will close it. */
+  /** Handles a node's refusal of the whole connection: closes it, and records the refusal as the reason. */
   refused(connection: ConnectionId, failed: Failed, now: Millis): void {
     this.drop(connection, fromFailedMessage(failed), now);
   }
@@ -189,7 +189,7 @@ export class Connections {
     return endpoint.seed || this.#named.has(endpoint.address);
   }
 
-  /** There is no member at this address any more. Open requests may finish. */
+  /** Removes an endpoint whose address no longer belongs to a member. Requests in flight there may finish. */
   #retire(endpoint: Endpoint, now: Millis): void {
     const { phase } = endpoint;
     switch (phase.kind) {
@@ -200,7 +200,7 @@ export class Connections {
         this.drop(phase.connection, new QuorateError('UNAVAILABLE', 'it is no longer a member'), now);
         break;
       case 'open':
-        // While no member is connected, this node may still forward requests.
+        // Keep using the former member until a current member is connected, because it may still forward requests.
         phase.link.leaving ||= [...this.#endpoints.values()].some(
           (other) => other.isUsable && this.#isKnown(other),
         );
@@ -209,8 +209,8 @@ export class Connections {
   }
 
   /**
-   * Connects, and closes connections that are dead or no longer needed. `isListening`: a node that seems dead may have
-   * sent something that was not read yet.
+   * Opens the connections that are due, and closes those that are dead or no longer needed. While `isListening` is
+   * true, no connection times out, because its socket may hold data that this process has not read yet.
    */
   advance(now: Millis, isListening: boolean): void {
     for (const endpoint of this.#endpoints.values()) {
@@ -239,7 +239,10 @@ export class Connections {
     }
   }
 
-  /** Called last. A busy connection is pinged sooner than an idle one. */
+  /**
+   * Sends the pings that are due. Call it after requests were dispatched, because a connection with requests in flight
+   * is pinged sooner than an idle one.
+   */
   pingTheSilent(now: Millis): void {
     for (const link of this.links()) {
       const nonce = link.ping(now);
@@ -254,7 +257,7 @@ export class Connections {
     this.#dials.push({ connection, address: endpoint.address });
   }
 
-  /** Not for a second address of a connected node. */
+  /** Whether to connect to this endpoint: false if its node is already connected under another address. */
   #wants(endpoint: Endpoint): boolean {
     return endpoint.nodeId === null || !this.#isConnectedTo(endpoint.nodeId);
   }
@@ -268,7 +271,7 @@ export class Connections {
     for (const endpoint of this.#endpoints.values()) endpoint.forgive(pausedMs);
   }
 
-  /** Set if every endpoint has refused this client for a reason that does not pass. */
+  /** Returns an error if every endpoint has refused this client for a permanent reason; otherwise null. */
   refusedByAll(): QuorateError | null {
     for (const { phase, failure } of this.#endpoints.values()) {
       if (phase.kind !== 'idle' || !isForGood(failure)) return null;
@@ -276,7 +279,7 @@ export class Connections {
     return this.unreachable();
   }
 
-  /** Returns the error for requests that no node can take. */
+  /** Returns the error for requests that fail because no node is reachable. */
   unreachable(): QuorateError {
     return unreachable([...this.#endpoints.values()]);
   }

@@ -4,7 +4,7 @@ import type { ConnectionId, Link } from './link.ts';
 import { type Random, redialDelayMs } from './retry-policy.ts';
 import { type Millis, REDIAL_LEFT_MS, REDIAL_REFUSED_MS, SETTLED_CONNECTION_MS } from './timing.ts';
 
-/** Refusals that a new attempt does not change. */
+/** Error codes of permanent refusals: connecting again would give the same error. */
 const FOR_GOOD: readonly ErrorCode[] = [
   'WRONG_CLUSTER',
   'PROTOCOL_MISMATCH',
@@ -17,19 +17,19 @@ export function isForGood(failure: QuorateError | null): failure is QuorateError
 }
 
 export type Phase =
-  /** No attempt before `dialAt`. */
+  /** Not connected. The next attempt to connect starts at `dialAt` or later. */
   | { readonly kind: 'idle'; readonly dialAt: Millis }
-  /** Until the node has welcomed this client. */
+  /** Connecting, or waiting for the node's welcome message. The attempt fails at `deadline`. */
   | { readonly kind: 'dialing'; readonly connection: ConnectionId; readonly deadline: Millis }
   | { readonly kind: 'open'; readonly link: Link };
 
 export class Endpoint {
   /** `host:port`. */
   readonly address: string;
-  /** Given by the caller, so it is never removed. */
+  /** True if the caller configured this address. Unlike a discovered endpoint, a seed is never removed. */
   readonly seed: boolean;
   phase: Phase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
-  /** The node that answered here last, or is said to be here. */
+  /** The id of the node that last answered at this address, or that the membership lists for it; null if unknown. */
   nodeId: string | null;
   /** Why the last attempt or connection ended; null after a welcome. */
   failure: QuorateError | null = null;
@@ -41,12 +41,15 @@ export class Endpoint {
     this.nodeId = nodeId;
   }
 
-  /** Connected to a node that is not leaving. */
+  /** Whether the endpoint is connected to a node that is not leaving. */
   get isUsable(): boolean {
     return this.phase.kind === 'open' && !this.phase.link.leaving;
   }
 
-  /** If another node answered here before, only a connection can tell which one is there now. */
+  /**
+   * Handles a report that `nodeId` has this address. If another node answered here before, forgets that node's id, so
+   * that the next connection finds out which node is here now.
+   */
   saidToBe(nodeId: string): void {
     if (this.phase.kind !== 'open' && this.nodeId !== nodeId) this.nodeId = null;
   }
@@ -57,7 +60,9 @@ export class Endpoint {
     this.failure = null;
   }
 
-  /** The attempt or connection ended. The pause before the next one grows with each failure in a row. */
+  /**
+   * Records a failed attempt or a lost connection. The backoff before reconnecting grows with each failure in a row.
+   */
   failed(failure: QuorateError, now: Millis, random: Random): void {
     const settled = this.phase.kind === 'open' && now - this.phase.link.openedAt >= SETTLED_CONNECTION_MS;
     if (settled) this.#failures = 0;
@@ -69,7 +74,7 @@ export class Endpoint {
     this.phase = { kind: 'idle', dialAt: now + delayMs };
   }
 
-  /** This process was paused, so the node was not silent. */
+  /** Extends the connection's timeouts by `pausedMs`, during which this process was paused and could not read. */
   forgive(pausedMs: Millis): void {
     const { phase } = this;
     if (phase.kind === 'open') phase.link.forgive(pausedMs);

@@ -3,9 +3,9 @@
  * what to do:
  *
  *   submit, watch, opened, received, lost …    what the caller and the sockets did
- *   drain(now)                                 connections to open and close, frames to send, settled requests, next wake-up
+ *   drain(now)                                 sockets to open and close, frames to send, results, next wake-up
  *
- * Call any number of steps, then one drain. So all requests of a turn leave in one frame.
+ * Call any number of steps, then `drain` once, so that the requests of one turn share a frame.
  */
 import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -58,7 +58,8 @@ export class Engine {
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;
   /**
-   * Until this time, no request fails or moves because of a missing answer, since the answer may wait in the socket.
+   * Until this time, no request times out or moves to another node for lack of an answer. It is set after a late
+   * wake-up, when answers may be waiting unread in the sockets.
    */
   #listensUntil: Millis = 0;
 
@@ -79,7 +80,7 @@ export class Engine {
     });
   }
 
-  /** Null until a node has reported them. */
+  /** The limits that the nodes set for clients; null until the first node has welcomed this client. */
   get limits(): ClientLimits | null {
     return this.#connections.view.limits;
   }
@@ -89,7 +90,10 @@ export class Engine {
     return this.#requests.openCount;
   }
 
-  /** Returns false if `submit` would refuse a request that can wait. Then it need not be encoded. */
+  /**
+   * Returns false if `submit` would refuse an ordinary request because of overload. The caller can then skip encoding
+   * the request.
+   */
   admits(timeoutMs: Millis, now: Millis): boolean {
     return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now);
   }
@@ -108,7 +112,7 @@ export class Engine {
     return id;
   }
 
-  /** Returns a number for `letWritesGo`. */
+  /** Holds back writes that are submitted from now on. Returns the handle with which `letWritesGo` releases them. */
   holdWrites(): number {
     return this.#requests.waiting.holdWrites();
   }
@@ -131,7 +135,10 @@ export class Engine {
     this.#connections.linkOf(connection)?.heard(now);
   }
 
-  /** A part of a frame has arrived. On a slow connection, a large frame takes longer than a node may be silent. */
+  /**
+   * Records that part of a frame has arrived, which shows that the node is alive. On a slow connection, receiving a
+   * large frame can take longer than the silence timeout.
+   */
   stirred(connection: ConnectionId, now: Millis): void {
     this.#connections.linkOf(connection)?.heard(now, true);
   }
@@ -140,12 +147,12 @@ export class Engine {
     this.#connections.lost(connection, failure, now);
   }
 
-  /** The node sent something invalid. */
+  /** Closes a connection because its node sent something invalid. */
   drop(connection: ConnectionId, failure: QuorateError, now: Millis): void {
     this.#connections.drop(connection, failure, now);
   }
 
-  /** The outcome of this write is known now. */
+  /** Records that `resolve` has found the outcome of this write, so the cluster may drop the write's reply. */
   resolved(session: bigint, sequence: number): void {
     this.#requests.sessions?.resolved(session, sequence);
   }
@@ -163,7 +170,7 @@ export class Engine {
   drain(now: Millis): Output {
     this.#forgiveOwnPause(now);
     this.#expire(now);
-    // A closed client must not keep the process running.
+    // A closed client requests no wake-up, because the timer would keep the process running.
     this.#wakeAt = Infinity;
     if (this.#phase === 'running') {
       this.#connections.advance(now, now < this.#listensUntil);
@@ -245,10 +252,14 @@ export class Engine {
     this.watches.dispatch(this.#connections.links(), routes, now);
   }
 
-  /** If this wake-up is far too late, the process was paused. What the nodes sent meanwhile is not read yet. */
+  /**
+   * Detects from a late wake-up that this process was paused, and extends the timeouts: what the nodes sent during the
+   * pause has not been read yet.
+   */
   #forgiveOwnPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
-    // Only once: a process that is always late would wait for ever.
+    // Allow time to read the sockets, but not twice in a row: in a process that is always late, nothing would ever time
+    // out.
     if (pausedMs > LISTEN_MS && this.#wakeAt !== this.#listensUntil) this.#listensUntil = now + LISTEN_MS;
     if (pausedMs < OWN_PAUSE_MS) return;
     this.#connections.forgive(pausedMs);
@@ -272,7 +283,7 @@ export class Engine {
     return leaderless ? failures.nobodyLeads(links) : failures.notSent(request, now);
   }
 
-  /** Returns why no node can be reached; null if one can. */
+  /** Returns an error that says why no node is reachable; null if at least one node is. */
   #whyUnreached(now: Millis): QuorateError | null {
     const links: Link[] = [...this.#connections.links()];
     if (links.length === 0) return this.#connections.unreachable();

@@ -7,8 +7,8 @@ import { type Millis, OVERLOADED_RETRY_MS } from './timing.ts';
 import { isWrite } from './work.ts';
 
 /**
- * How informative a failure is for a caller whose time is over. What a node reports about the cluster is more important
- * than what it reports about itself, and both are more important than missing answers.
+ * Ranks error codes by how much they tell a caller whose request has timed out; higher is more informative. A node's
+ * report about the cluster ranks above its report about itself, and both rank above a missing answer.
  */
 const TELLING: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 4,
@@ -19,12 +19,12 @@ const TELLING: Partial<Record<ErrorCode, number>> = {
   TIMEOUT: 0,
 };
 
-/** Codes that are not in the table are a node's final answer to this request. */
+/** Returns the rank of an error. A code that is not in the table is a node's final answer and ranks highest. */
 function tells(error: QuorateError): number {
   return TELLING[error.code] ?? Infinity;
 }
 
-/** Returns the newer one, unless the older is more informative. */
+/** Returns the more informative of two errors; the newer error if they rank equally. */
 export function moreTelling(older: QuorateError | null, newer: QuorateError): QuorateError {
   return older !== null && tells(older) > tells(newer) ? older : newer;
 }
@@ -62,12 +62,15 @@ export function abortedAtOnce({ reason }: AbortSignal): QuorateError {
   return new QuorateError('ABORTED', 'the call was aborted', { outcome: 'not-applied', cause: reason });
 }
 
-/** Reads have no effect. A write can have one only if it is in flight, or was when it was last heard of. */
+/**
+ * Returns the outcome of a request that ends now: `unknown` for a write that is in flight or had an attempt with an
+ * unknown outcome, and `not-applied` for other writes and for reads.
+ */
 export function effectSoFar(request: Request): Outcome {
   return isWrite(request) && (request.unsure || request.place.at === 'inFlight') ? 'unknown' : 'not-applied';
 }
 
-/** Adjusts the outcome, because an earlier attempt may have been applied or may still be. */
+/** Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take effect. */
 export function asFarAsKnown(request: Request, error: QuorateError): QuorateError {
   if (!request.unsure || !isWrite(request) || error.outcome !== 'not-applied') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
@@ -75,8 +78,8 @@ export function asFarAsKnown(request: Request, error: QuorateError): QuorateErro
 }
 
 /**
- * The error for a write that was refused or whose outcome is unknown, and that must not be repeated after a later
- * write.
+ * Returns the error for a write that is not retried, because a later write to the same key may have been applied and
+ * the retry would undo it.
  */
 export function overtaken({ telling }: Request): QuorateError {
   const why = telling?.message ?? 'the session stores too many replies';
@@ -90,7 +93,10 @@ export function withOperation(error: QuorateError, operation: string): QuorateEr
   return new QuorateError(error.code, error.message, { outcome: error.outcome, details, cause: error.cause });
 }
 
-/** The outcome of the write cannot be determined, not even with `resolve`. */
+/**
+ * Adds to `error` that the write was sent without a session, and why. `resolve` cannot find the outcome of such a
+ * write.
+ */
 export function outsideOfSessions(error: QuorateError, refusal: QuorateError): QuorateError {
   const message = `${error.message}; it was sent without a session: ${refusal.message}`;
   const hint = refusal.details.hint ?? error.details.hint;
@@ -137,7 +143,10 @@ export function nobodyLeads(links: readonly Link[]): QuorateError {
   return new QuorateError('NO_QUORUM', `connected to ${names}, but without a leader`);
 }
 
-/** The write was never sent, whatever the outcome of opening its session is. */
+/**
+ * Returns the error for a write that could not get a session. Its outcome is always `not-applied`: the write was never
+ * sent, even if the outcome of opening the session is unknown.
+ */
 export function noSession(cause: QuorateError): QuorateError {
   if (cause.outcome === 'not-applied') return cause;
   const message = `no session could be opened: ${cause.message}`;
@@ -149,7 +158,7 @@ export function requestTooLarge(actual: number, limit: number): QuorateError {
   return new QuorateError('REQUEST_TOO_LARGE', message, { details: { actual, limit } });
 }
 
-/** The watching program must know that changes are missing, and where it can begin again. */
+/** Returns the error for a watch whose next revision was compacted. It tells the caller how to start again. */
 export function forgottenHistory(next: number, cause: QuorateError): QuorateError {
   const message = `the watch stood at revision ${next}, and ${cause.message}: begin anew from a snapshot`;
   return new QuorateError('COMPACTED', message, { details: cause.details, cause });
@@ -177,7 +186,7 @@ export interface Unreached {
   readonly failure: QuorateError | null;
 }
 
-/** No node could be reached. The message lists the addresses and the failure of each. */
+/** Returns the error for a client that can reach no node. The message lists each address with its failure. */
 export function unreachable(tried: readonly Unreached[]): QuorateError {
   const attempts = tried.map(({ address, failure }) => {
     // Node.js repeats the address: `connect ECONNREFUSED 127.0.0.1:7400`.
@@ -186,7 +195,8 @@ export function unreachable(tried: readonly Unreached[]): QuorateError {
   });
   const message = `no endpoint could be reached (${attempts.join('; ')})`;
   const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
-  // An address from the URL may work later unless it has refused finally. Members of a former cluster do not return.
+  // If every seed has refused permanently, report that refusal's code instead of UNAVAILABLE. Discovered endpoints are
+  // ignored, because they may belong to a former cluster and never answer again.
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isForGood(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }

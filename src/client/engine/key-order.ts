@@ -1,10 +1,10 @@
 /**
- * Writes of a program to the same key take effect in the order in which they began, even if the program does not wait
- * in between:
+ * Makes a program's writes to the same key take effect in the order of the calls, even if the program does not await
+ * each write.
  *
- *   normal      All writes go to the leader, or to one node that forwards them. On this connection they keep their order.
- *   stray       A write that waits to be sent again, or was sent to another node, for example to the previous leader. Until it is sent
- *               on the current connection or settled, later writes to its key wait.
+ * Normally all writes use one connection, to the leader or to a node that forwards them, and that connection keeps
+ * their order. A *stray* is a write that waits for a retry or was sent on another connection, for example to the
+ * previous leader. Later writes to its key wait until the stray is settled or sent on the current connection.
  */
 import { Lane } from './lane.ts';
 import type { LeaderView } from './link.ts';
@@ -13,34 +13,37 @@ import { keyOf, type Request } from './request.ts';
 import type { Routes } from './routing.ts';
 import type { Millis } from './timing.ts';
 
-/** The writes to one key. */
+/** The stray writes to one key, and the later writes that wait for them. */
 interface Line {
   readonly strays: Set<Request>;
-  /** Writes that were never sent, all later than the strays. They are not examined until the last stray is back. */
+  /** Writes that were never sent. All are later than the strays, and stay here until the key has no stray left. */
   readonly waiting: Lane;
-  /** When the last of the delayed strays is sent again. */
+  /** The latest retry time of any stray write to this key. */
   goesAt: Millis;
 }
 
 export class KeyOrder {
-  /** The leader that the connected node reports. If it changes, the connection counts as a new one. */
+  /**
+   * The leader view of the connection that carries writes; null if there is no such connection. Compared by identity,
+   * so a new report about the leader counts as a change of connection.
+   */
   #way: LeaderView | null = null;
-  /** By key, for keys with strays, now or a moment ago. */
+  /** An entry for each key that has stray writes. `letGo` removes the entry after the last stray is gone. */
   readonly #lines = new Map<string, Line>();
-  /** Keys whose last stray is back, so that waiting writes can be sent. */
+  /** Keys that have no stray write left, so that their waiting writes can be sent. */
   #free: string[] = [];
 
   /**
-   * Sets the connection for writes from now on. Returns the writes without an answer that were sent on another one;
-   * they become strays.
+   * Records which connection carries writes from now on. If it has changed, returns all writes in flight; those that
+   * belong to a session become strays.
    */
   follow({ way: link }: Routes, open: OpenRequests): readonly Request[] {
     const way = link?.view ?? null;
     if (way === this.#way) return [];
     this.#way = way;
     const before = open.all(({ work, place }) => work.kind === 'write' && place.at === 'inFlight');
-    // Writes outside of sessions stay with their node until it refuses them. Otherwise later writes might wait until
-    // their deadline.
+    // A write without a session does not become a stray, because it cannot move to another node unless its node refuses
+    // it. Later writes to its key might otherwise wait until their deadline.
     for (const request of before) if (request.slot !== null) this.strays(request);
     return before;
   }
@@ -53,7 +56,7 @@ export class KeyOrder {
   }
 
   strays(request: Request): void {
-    // A deletion that frees space on a full disk must not wait for a put that needs space.
+    // A write refused with NO_SPACE does not block its key: a later deletion may be needed to free the space.
     if (request.telling?.code === 'NO_SPACE') return this.strayNoMore(request);
     const key = keyOf(request);
     if (key === null) return;
@@ -64,8 +67,8 @@ export class KeyOrder {
   }
 
   /**
-   * Returns when the stray is sent again, if it could be at `at`. It must not come before the strays ahead of it,
-   * because it would then have to wait for another event.
+   * Returns the time at which to retry a write: `at`, or the retry time of earlier strays of its key if that is later.
+   * A write that woke up before those strays would be blocked by them, with no timer to wake it again.
    */
   turnOf(request: Request, at: Millis): Millis {
     const line = this.#lines.get(keyOf(request) ?? '');
@@ -81,7 +84,10 @@ export class KeyOrder {
     if (strays?.delete(request) === true && strays.size === 0) this.#free.push(key);
   }
 
-  /** Whether earlier writes to the same key are strays, or wait for strays. */
+  /**
+   * Whether the write must wait for earlier writes to its key. If so, a write that was never sent is moved to the key's
+   * waiting lane.
+   */
   holds(request: Request): boolean {
     const line = this.#lines.size === 0 ? undefined : this.#lines.get(keyOf(request) ?? '');
     if (line === undefined) return false;
@@ -109,8 +115,9 @@ export class KeyOrder {
 }
 
 /**
- * Whether `by` must wait for the other write. It must not, if that one may itself wait for the number of `by`, or until
- * the cluster may delete the reply to it.
+ * Whether the write `by` must wait for the stray write in the first argument. It waits for earlier writes, except where
+ * that could deadlock: a stray that has no sequence number, or a higher one in the same session, may be unable to
+ * proceed until the sequence number of `by` is settled.
  */
 function isAwaited({ id, slot }: Request, by: Request): boolean {
   if (id >= by.id || by.slot === null) return id < by.id;

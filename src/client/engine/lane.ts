@@ -1,6 +1,6 @@
 /**
- * A queue of requests from which any request can leave. The links are in the requests themselves and are cleared when
- * one leaves. A Set would keep settled requests in memory (open-requests.ts).
+ * A doubly linked queue of requests, from which any request can be removed. The pointers are fields of the requests and
+ * are cleared on removal. A Set would keep settled requests in memory (open-requests.ts explains why).
  */
 import type { Request } from './request.ts';
 
@@ -17,7 +17,7 @@ export class Lane {
     return this.#first;
   }
 
-  /** Inserts before another request of this lane, or at the end. */
+  /** Inserts `request` in front of `behind`, which must be in this lane; at the end if `behind` is null. */
   push(request: Request, behind: Request | null = null): void {
     const before = behind === null ? this.#last : behind.before;
     request.lane = this;
@@ -40,7 +40,7 @@ export class Lane {
     }
   }
 
-  /** The request must be in this lane. */
+  /** Removes a request, which must be in this lane. */
   remove(request: Request): void {
     const { before, behind } = request;
     if (before === null) this.#first = behind;
@@ -53,7 +53,7 @@ export class Lane {
     this.#size -= 1;
   }
 
-  /** Requests may leave the lane during the loop. */
+  /** Iterates from first to last. The loop body may remove the current request. */
   *[Symbol.iterator](): Generator<Request> {
     let request = this.#first;
     while (request !== null) {
@@ -64,7 +64,7 @@ export class Lane {
   }
 }
 
-/** Merges two lanes in the order of arrival. Leaves out the rest of the second one as soon as `mayGo` returns false. */
+/** Iterates over two lanes in the order of arrival. Skips the rest of `other` once `mayGo` returns false. */
 export function* inTurn(one: Lane, other: Lane, mayGo: () => boolean): Generator<Request> {
   let [first, second] = [one.first, other.first];
   for (;;) {
@@ -75,7 +75,7 @@ export function* inTurn(one: Lane, other: Lane, mayGo: () => boolean): Generator
     }
     const request = isSecond ? second : first;
     if (request === null) return;
-    // It may leave the lane as soon as it was returned.
+    // Advance before yielding, because the consumer may remove the request from its lane.
     if (isSecond) second = request.behind;
     else first = request.behind;
     yield request;

@@ -16,7 +16,7 @@ import {
 } from './timing.ts';
 import { goesAhead, isWrite, type Work } from './work.ts';
 
-/** The driver's number of a socket, never used twice. */
+/** The number by which the engine and the driver identify a socket. It is never reused. */
 export type ConnectionId = number;
 
 /** What a node reports about the leader. */
@@ -32,7 +32,7 @@ export type Place =
       readonly at: 'inFlight';
       readonly link: Link;
       readonly sentAt: Millis;
-      /** The bytes that were in flight before it, and its own. */
+      /** The size of this request plus the bytes that were in flight on the connection when it was sent. */
       readonly bytes: number;
     }
   | { readonly at: 'settled' };
@@ -43,7 +43,7 @@ export const DELAYED: Place = { at: 'delayed' };
 
 export const SETTLED: Place = { at: 'settled' };
 
-/** The part of a request that its connection uses. */
+/** The fields of a request that `Link` needs. */
 interface Carried {
   readonly work: Work;
   readonly bytes: number;
@@ -55,7 +55,7 @@ export class Link {
   readonly nodeId: string;
   readonly limits: ClientLimits;
   readonly openedAt: Millis;
-  /** Number of open requests. */
+  /** Number of requests in flight on this connection. */
   inFlight = 0;
   readonly watches = new Map<RequestId, OpenWatch>();
   view: LeaderView;
@@ -64,20 +64,23 @@ export class Link {
    * idle.
    */
   leaving = false;
-  /** A part of a frame has arrived. Its content is unknown until it is complete. */
+  /** True while a frame is partly received. Its messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
-  /** The leader according to the node when it last answered a write. */
+  /** The value of `view` when the node last answered a write. */
   #wroteUnder: LeaderView | null = null;
-  /** Bytes per millisecond, as measured by the last upload; null before the first. */
+  /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
   #shownPace: number | null = null;
   #heardAt: Millis;
-  /** When the node can have received the ping that it has not answered. */
+  /** When the unanswered ping is estimated to reach the node; null if no ping is outstanding. */
   #pingedAt: Millis | null = null;
   #lastPingAt: Millis;
   #nonce = 0;
   #suspected = false;
-  /** Since when another node reports a leader of a later term; null if none does. */
+  /**
+   * Since when another node has reported a leader in a later term than this node's; null if none has. Infinity after
+   * `becomesOutdated` has returned true.
+   */
   #outdatedSince: Millis | null = null;
 
   constructor(
@@ -94,12 +97,15 @@ export class Link {
     this.#lastPingAt = now;
   }
 
-  /** According to its node. */
+  /** Whether the node reports itself as the leader. */
   get isLeader(): boolean {
     return this.view.leader === this.nodeId;
   }
 
-  /** Whether writes reach the leader through this node. A dead leader is still named for a while. */
+  /**
+   * Whether the node has answered a write since its last report about the leader, which proves that it reaches the
+   * leader. The report alone is no proof, because nodes keep naming a dead leader for a while.
+   */
   get handsOn(): boolean {
     return this.#wroteUnder === this.view;
   }
@@ -109,8 +115,8 @@ export class Link {
   }
 
   /**
-   * A request that is larger than the remaining room is only sent when nothing else is in flight. Others leave room for
-   * urgent ones.
+   * Whether the connection can take this request now. An idle connection takes a request of any size. Urgent requests
+   * (`goesAhead`) ignore the byte limit and may use twice the node's limit of requests in flight.
    */
   hasRoomFor({ work, bytes }: Carried): boolean {
     const most = Math.max(1, this.limits.inFlightMax);
@@ -125,12 +131,14 @@ export class Link {
     request.place = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
   }
 
-  /** Returns when the request can have arrived at the node, considering the speed of the connection. */
+  /** Returns the estimated time at which the request has reached the node, given the upload speed. */
   arrivesBy({ place }: Carried): Millis {
     return place.at === 'inFlight' ? place.sentAt + uploadBytes(place.bytes) / this.#pace : 0;
   }
 
-  /** The request was answered, so it and everything before it has arrived. */
+  /**
+   * Records that the request was answered. It and all bytes before it have then arrived, which gives the upload speed.
+   */
   arrived(request: Carried, now: Millis): void {
     const { place } = request;
     if (isWrite(request)) this.#wroteUnder = this.view;
@@ -138,13 +146,13 @@ export class Link {
     this.#shownPace = Math.max(UPLOAD_BYTES_PER_MS_MIN, uploadBytes(place.bytes) / (now - place.sentAt));
   }
 
-  /** The request is no longer in flight on this connection. */
+  /** Removes a request from this connection's counts of requests and bytes in flight. */
   release(request: Carried): void {
     this.inFlight -= 1;
     this.#bytes -= request.bytes;
   }
 
-  /** Every frame, and every part of one, shows that the node is alive. */
+  /** Records that a frame or a part of a frame has arrived, which shows that the node is alive. */
   heard(now: Millis, isArriving = false): void {
     this.isArriving = isArriving;
     this.#heardAt = now;
@@ -152,7 +160,7 @@ export class Link {
     this.#suspected = false;
   }
 
-  /** Returns true once for each silence after which the node is suspect. */
+  /** Returns true if the node has just become suspect (see `isSuspect`): once for each period of silence. */
   becomesSuspect(now: Millis): boolean {
     if (this.#suspected || !this.isSuspect(now)) return false;
     this.#suspected = true;
@@ -160,7 +168,8 @@ export class Link {
   }
 
   /**
-   * Returns true once for each leader that the node has not heard of in time. `term`: the newest term with a leader.
+   * Returns true, once, when this node's term has been lower than `term` for `OUTDATED_MS`. `term` is the newest term
+   * for which any node reports a leader.
    */
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;
@@ -170,7 +179,7 @@ export class Link {
     return true;
   }
 
-  /** Whether the node was silent for so long that it gets no new requests. */
+  /** Whether a ping has been unanswered for `SUSPECT_MS`. A suspect node gets no new requests. */
   isSuspect(now: Millis): boolean {
     return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_MS;
   }
@@ -183,10 +192,10 @@ export class Link {
     return now - this.#heardAt;
   }
 
-  /** Returns the nonce of a ping that is due; null if none is. */
+  /** If a ping is due, records it as sent and returns its nonce; otherwise returns null. */
   ping(now: Millis): number | null {
     if (this.#pingedAt !== null || now < this.#pingAt()) return null;
-    // The ping arrives after everything that is still being sent.
+    // The ping is queued behind the bytes in flight, so its timeout starts after their estimated upload time.
     this.#pingedAt = now + uploadBytes(this.#bytes) / this.#pace;
     this.#lastPingAt = now;
     this.#nonce += 1;
@@ -199,7 +208,7 @@ export class Link {
     return Math.min(silentAt, this.#lastPingAt + PING_HEARD_MS);
   }
 
-  /** This process was paused, so an answer to the ping may have arrived. */
+  /** Extends the ping timeout by `pausedMs`, during which this process was paused and could not read an answer. */
   forgive(pausedMs: Millis): void {
     if (this.#pingedAt !== null) this.#pingedAt += pausedMs;
   }
@@ -208,7 +217,7 @@ export class Link {
     return Math.min(this.#outdatedAt, this.#silentAt(now));
   }
 
-  /** Not while a frame is arriving, since it may contain the news. */
+  /** When the node counts as outdated. Infinity while a frame is arriving, since it may report the new leader. */
   get #outdatedAt(): Millis {
     return this.#outdatedSince === null || this.isArriving ? Infinity : this.#outdatedSince + OUTDATED_MS;
   }
@@ -219,7 +228,7 @@ export class Link {
   }
 }
 
-/** Returns the part of the bytes in flight that takes time on a slow connection. */
+/** Returns how many of the bytes in flight count towards upload time: those beyond `UPLOAD_BYTES_MIN`. */
 function uploadBytes(bytes: number): number {
   return Math.max(0, bytes - UPLOAD_BYTES_MIN);
 }

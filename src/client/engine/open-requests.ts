@@ -1,6 +1,6 @@
 /**
- * All open requests by their number. Each number has one possible place: number modulo places. Numbers are assigned in
- * turn, and a number whose place is taken is skipped (`RequestIds`). So a lookup examines a single place.
+ * A hash table of all open requests by id. A request's place is its id modulo the table size. `RequestIds` assigns ids
+ * in sequence and skips an id whose place is taken, so there are no collisions.
  *
  * A Map would work, but creates garbage: as it is filled and emptied, it allocates one table after another, and each
  * old table refers to the next. So the garbage collector would copy thousands of requests that were settled long ago.
@@ -13,9 +13,9 @@ import type { Millis } from './timing.ts';
 const PLACES_MIN = 64;
 
 export class OpenRequests {
-  /** A power of two, at least twice the number of open requests. */
+  /** The table. Its length is a power of two, and at least twice the number of open requests. */
   #places: (Request | null)[] = emptied(PLACES_MIN);
-  /** The deadline of each request, or the end of its delay if that is earlier. */
+  /** When each request is next due: to be retried, to move to another node, or to time out. */
   #timetable = new Timetable(PLACES_MIN);
   #size = 0;
 
@@ -23,7 +23,7 @@ export class OpenRequests {
     return this.#size;
   }
 
-  /** Whether the place of this number is taken, by this request or another. */
+  /** Whether the table place for `id` is taken, by the request with this id or by another request. */
   has(id: number): boolean {
     return this.#places[id & (this.#places.length - 1)] !== null;
   }
@@ -40,7 +40,7 @@ export class OpenRequests {
     if (2 * this.#size > this.#places.length) this.#grow();
   }
 
-  /** The request is due at this time, or at its deadline if that is earlier. */
+  /** Sets when the request is next due: at `at`, or at its deadline if that is earlier. */
   wake(request: Request, at: Millis): void {
     this.#timetable.set(request.id & (this.#places.length - 1), Math.min(at, request.deadline));
   }
@@ -52,7 +52,7 @@ export class OpenRequests {
     this.#size -= 1;
   }
 
-  /** In the order of their numbers, so the oldest come first. */
+  /** Returns the open requests that satisfy `concerned`, sorted by id, so the oldest come first. */
   all(concerned: (request: Request) => boolean = () => true): Request[] {
     const found: Request[] = [];
     for (const request of this.#places) if (request !== null && concerned(request)) found.push(request);
@@ -63,7 +63,7 @@ export class OpenRequests {
     return this.#timetable.next;
   }
 
-  /** In the order of their numbers. */
+  /** Returns the requests that are due at `now`, sorted by id. */
   dueBy(now: Millis): Request[] {
     const due = this.#timetable.dueBy(now).flatMap((place) => this.#places[place] ?? []);
     return due.toSorted((a, b) => a.id - b.id);
@@ -82,7 +82,7 @@ export class OpenRequests {
     return this.all((request) => isOn(link, request));
   }
 
-  /** Requests with different places also have different ones among twice as many. */
+  /** Doubles the table. This causes no collisions: ids that differ modulo n also differ modulo 2n. */
   #grow(): void {
     const [before, times] = [this.#places, this.#timetable];
     this.#places = emptied(2 * before.length);

@@ -31,13 +31,13 @@ export interface WatchTerms {
   readonly progressMs: Millis;
 }
 
-/** The news for the caller. */
+/** What the engine reports to the owner of a watch: changes, progress, or the end of the watch. */
 export type WatchNews = { readonly watch: WatchId } & (
   | {
       readonly type: 'changes';
       readonly revision: Revision;
       readonly events: readonly WatchEvent[];
-      /** Credit to return when the batch was read. */
+      /** The encoded size of the batch. It is returned to the node as credit once the caller has read the batch. */
       readonly bytes: number;
     }
   | { readonly type: 'progress'; readonly revision: Revision }
@@ -46,11 +46,11 @@ export type WatchNews = { readonly watch: WatchId } & (
 
 /** The connection to a node that serves watches. */
 interface WatchedNode {
-  /** The number of its socket. */
+  /** The id of the connection's socket. */
   readonly connection: number;
   readonly nodeId: string;
   readonly watches: Map<RequestId, OpenWatch>;
-  /** A part of a frame has arrived. */
+  /** True while a frame is partly received on this connection. */
   readonly isArriving: boolean;
 }
 
@@ -58,9 +58,9 @@ export interface Attachment {
   readonly link: WatchedNode;
   readonly request: RequestId;
   readonly since: Millis;
-  /** When the node last mentioned this watch. */
+  /** When the node last sent events or progress for this watch. */
   heardAt: Millis;
-  /** How many bytes the node may still send. Below 0 after a message that was larger than the rest. */
+  /** How many bytes the node may still send. Negative after a message that was larger than the remaining credit. */
   credit: number;
 }
 
@@ -70,20 +70,20 @@ type Events = Extract<ServerMessage, { type: 'events' }>;
 export class OpenWatch {
   readonly id: WatchId;
   readonly terms: WatchTerms;
-  /** All revisions before this one were reported. */
+  /** The next revision to deliver. All earlier revisions were reported to the caller. */
   next: Revision;
   attachment: Attachment | null = null;
   /** When to look for a node again, while none serves the watch. */
   retryAt: Millis = Number.NEGATIVE_INFINITY;
-  /** When a node must have accepted the watch. */
+  /** The watch fails if no node has accepted it by this time. */
   readonly deadline: Millis;
   /** Number of failed attempts in a row. */
   failures = 0;
   avoid: WatchedNode | null = null;
   telling: QuorateError | null = null;
-  /** The part of an incomplete revision that has arrived. */
+  /** The events received so far of a revision that is split over several messages; null between revisions. */
   #parts: { readonly revision: Revision; readonly events: WatchEvent[]; bytes: number } | null = null;
-  /** Bytes that were reported and not read yet. */
+  /** Bytes of events that were handed to the caller and that the caller has not read yet. */
   #unconsumed = 0;
 
   constructor(id: WatchId, terms: WatchTerms, deadline: Millis) {
@@ -99,13 +99,13 @@ export class OpenWatch {
     return credit;
   }
 
-  /** The next node sends an incomplete revision from its beginning. */
+  /** Detaches the watch from its node. A partly received revision is dropped; the next node sends all of it again. */
   detached(): void {
     this.attachment = null;
     this.#parts = null;
   }
 
-  /** Not ok if the node's report is impossible. */
+  /** Handles a progress message. Fails if the message moves past a revision that is only partly received. */
   progress({ revision }: Progress): Result<WatchNews> {
     if (this.#parts !== null && revision >= this.#parts.revision) {
       return {
@@ -117,7 +117,10 @@ export class OpenWatch {
     return { ok: true, value: { watch: this.id, type: 'progress', revision: this.next - 1 } };
   }
 
-  /** `told`: the events of the message, as views of it. Returns null if more of this revision follows. */
+  /**
+   * Handles an events message; `told` is its decoded events. The value is null if more messages of this revision
+   * follow. Fails if the revision is out of order.
+   */
   events(message: Events, told: readonly WatchEvent[]): Result<WatchNews | null> {
     const { revision, more, events: encoded } = message;
     const begun = this.#parts?.revision ?? revision;
@@ -148,8 +151,9 @@ export class OpenWatch {
   }
 
   /**
-   * Returns credit for the node, in steps; null if it has enough. A revision is read as a whole. So while nothing else
-   * is unread, the parts of an incomplete one take no credit.
+   * Grants more credit and returns the bytes to send to the node; null if less than `WATCH_CREDIT_STEP_BYTES` is due.
+   * While the caller has nothing to read, a partly received revision does not count against the window. Otherwise a
+   * revision larger than the window could never be completed.
    */
   creditDue(): number | null {
     const { attachment } = this;
@@ -161,7 +165,7 @@ export class OpenWatch {
     return due;
   }
 
-  /** Whether the node is alive and has stopped mentioning this watch, so that it has forgotten it. */
+  /** Whether the node seems to have lost this watch: it has credit, but has sent nothing for it for `patienceMs`. */
   isForgotten(now: Millis): boolean {
     const { attachment } = this;
     const mayTell = attachment !== null && attachment.credit > 0 && !attachment.link.isArriving;

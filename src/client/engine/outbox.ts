@@ -4,8 +4,8 @@ import type { ConnectionId } from './link.ts';
 import type { Request } from './request.ts';
 
 /**
- * Below the frame limit of every node (wire/defaults.ts). A frame has many messages up to this size, or a single larger
- * one.
+ * Size up to which messages are packed into one frame; a larger message gets its own frame. It is below the frame limit
+ * of every node (wire/defaults.ts).
  */
 const FRAME_BYTES_TARGET = 256 * 1024;
 
@@ -19,11 +19,14 @@ interface Filling {
   bytes: number;
 }
 
-/** Size of a hello, ping or cancel. */
+/** Estimated size in bytes of a control message, such as hello, ping or cancel. */
 const CONTROL_BYTES = 64;
 
 export class Outbox {
-  /** The last frame of each connection. Connections keep their entry (open-requests.ts has the reason). */
+  /**
+   * The frame that is being filled for each connection. Entries are reused between turns, because emptying and
+   * refilling a Map creates garbage (see open-requests.ts).
+   */
   readonly #filling = new Map<ConnectionId, Filling>();
   #frames: Frame[] = [];
 
@@ -38,12 +41,12 @@ export class Outbox {
     filling.bytes += bytes;
   }
 
-  /** Tells the node that nobody waits for the answer any more. */
+  /** Sends a cancel message if the request is in flight, so that the node need not answer it. */
   callOff({ id, place }: Request): void {
     if (place.at === 'inFlight') this.add(place.link.connection, { type: 'cancel', id });
   }
 
-  /** The connection is closed. Unsent messages are dropped. */
+  /** Drops the unsent messages of a connection that has closed. */
   forget(connection: ConnectionId): void {
     this.#filling.delete(connection);
     this.#frames = this.#frames.filter((frame) => frame.connection !== connection);

@@ -1,14 +1,15 @@
 /**
- * Keeps a write from undoing a later one to the same key. A refused write is sent again after a delay, and one at a
- * former leader is sent to the next leader. If a later write to its key may have been applied meanwhile, the earlier one
- * fails instead:
+ * Keeps the retry of a write from undoing a later write to the same key. A refused write is retried after a delay, and
+ * a write that was sent to a former leader is retried at the next leader. If a later write to its key may have been
+ * applied meanwhile, the earlier write fails instead:
  *
  *   put a       refused: OVERLOADED ── 50 ms ──►  fails with not-applied. Sent again, it would restore `a`
  *   delete a    ────────► applied
  *
- * Normally later writes to a key wait for an earlier one (key-order.ts). This covers those that were already in flight,
- * writes outside of sessions, and deletions while a full disk refuses puts. Two increments never conflict. Transactions
- * and deletions of ranges are sent again in any case: most transactions have conditions, and would fail for nothing.
+ * Normally later writes to a key wait for an earlier write (key-order.ts). This file covers the exceptions: later
+ * writes that were already in flight, writes without a session, and deletions while a full disk refuses puts. Two
+ * increments never conflict. Transactions and range deletions are always retried: most transactions are protected by
+ * their conditions, so failing them would be needless.
  */
 import { isTicket, kindOf } from '../../wire/acknowledged-operation.ts';
 import { KIND } from '../../wire/operation-kinds.ts';
@@ -17,14 +18,17 @@ import { keyOf, type Request } from './request.ts';
 
 export class Overtaking {
   #sends = 0;
-  /** Writes that may be sent again after later ones, by key. */
+  /** Writes that may need a retry and that a later write can therefore overtake, by key. */
   readonly #byKey = new Map<string, Set<Request>>();
   /**
-   * Writes in flight, by key, and some that have just been refused. null while no write has to be sent again, so that
-   * normal writes cost nothing.
+   * An index of the writes in flight by key; it may also hold writes that have just been refused. It is built only when
+   * a write needs a retry and is null otherwise, so that normal writes pay nothing for it.
    */
   #inFlight: Map<string, Set<Request>> | null = null;
-  /** It is kept for as many sends as it had writes, so that a few refusals do not build it again and again. */
+  /**
+   * The index `#inFlight` is kept at least until `#sends` passes this value, so that occasional refusals do not rebuild
+   * it again and again.
+   */
   #keptUntil = 0;
 
   sent(request: Request): void {
@@ -35,12 +39,15 @@ export class Overtaking {
     if (this.#inFlight !== null && isPlain(request)) insert(this.#inFlight, request);
   }
 
-  /** The write was not applied, but later ones may have been. */
+  /** Records that the write was not applied. Any write that was sent after it may have been applied. */
   refused(request: Request): void {
     this.#keep(request, request.sentAs);
   }
 
-  /** The outcome of the write is unknown. Later writes on the same connection were not applied before it. */
+  /**
+   * Records that the outcome of the write is unknown. Only writes that are sent from now on can overtake it, because
+   * writes already sent on its connection keep their order.
+   */
   strayed(request: Request): void {
     this.#keep(request, this.#sends);
   }
@@ -60,8 +67,8 @@ export class Overtaking {
   }
 
   /**
-   * Whether a later write to the key is in flight. Only its answer says whether the earlier one may be sent again. A
-   * node that stops refuses both, and then both are sent again in order.
+   * Whether a retry must wait because a later write to the same key is in flight. If that write is applied, the retry
+   * is dropped. If it is refused too, as by a stopping node, both are sent again in order.
    */
   mustWait(request: Request, open: OpenRequests): boolean {
     if (request.behindSend === null) return false;
@@ -114,7 +121,7 @@ function isPassed(earlier: Request, later: Request): boolean {
   );
 }
 
-/** Whether the request writes a single key that is known. */
+/** Whether the request writes exactly one key that the client knows. A ticket's key is chosen by the cluster. */
 function isPlain(request: Request): boolean {
   return keyOf(request) !== null && request.work.kind === 'write' && !isTicket(request.work.operation);
 }

@@ -1,19 +1,19 @@
 import type { Millis } from './timing.ts';
 
 /**
- * Estimates how long a new request would wait, from how fast others leave the queue. Only valid while the queue is
- * never empty and requests leave it. If none does, the cluster has no leader, which is no overload. Then the estimate
- * is optimistic.
+ * Estimates how long a new request would wait in the client's queue, from the rate at which requests leave it. The rate
+ * is measured only while the queue is not empty and is moving. A stalled queue suggests a missing leader rather than
+ * overload, so the estimate then uses an optimistic fixed rate.
  */
 
-/** Roughly what a cluster on good machines answers in a millisecond. */
+/** Requests per millisecond assumed while there is no measurement: roughly a cluster on good machines. */
 const BEST_PER_MS = 8;
-/** With less time, or fewer requests that have left, the estimate is random. */
+/** The measured rate is used only after this time and this many dequeued requests; before, it is mostly noise. */
 const KNOWN_AFTER_MS = 100;
 const KNOWN_AFTER_LEFT = 64;
-/** If no request leaves for this time, the cause is not load. */
+/** If no request leaves the queue for this long, the queue counts as stalled rather than overloaded. */
 const STALLED_AFTER_MS = 1_000;
-/** Older measurements count half, so that the estimate follows the cluster. */
+/** When the measurement spans this long, its weight is halved, so that the estimate follows changes in the rate. */
 const HALVED_AFTER_MS = 1_000;
 
 export class QueuePace {
@@ -21,7 +21,7 @@ export class QueuePace {
   #left = 0;
   #lastLeftAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** Called in each turn with the number of requests that left since the last one, and of those that wait. */
+  /** Updates the rate. `left`: requests that left the queue since the previous turn. `waiting`: requests in it now. */
   turn(left: number, waiting: number, now: Millis): void {
     if (waiting === 0 || (left > 0 && this.#isStalled(now))) {
       this.#since = now;

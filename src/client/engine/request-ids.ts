@@ -1,4 +1,4 @@
-/** Requests and watches use the same connections, so each has half of the numbers. */
+/** Requests and watches share connections, so each kind gets half of the 32-bit id space. */
 const HALF = 2 ** 31;
 export const ID_RANGES = {
   requests: { first: 1, last: HALF - 1 },
@@ -16,7 +16,7 @@ export class RequestIds {
     this.#next = first;
   }
 
-  /** Never returns a number that a node may still use. */
+  /** Returns the next id, wrapping around at the end of the range and skipping ids that `open` still has. */
   take(open: { has(id: number): boolean }): number {
     while (open.has(this.#next)) this.#next = this.#after(this.#next);
     const id = this.#next;

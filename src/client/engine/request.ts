@@ -7,8 +7,8 @@
  *                   ▲            │       └─► settled: answered, refused finally, timed out, aborted or closed
  *                   └────────────┘ a read whose node no longer answers
  *
- * In the states `queued` and `delayed` no node can still apply the request. Only a write that is in flight can have an
- * unknown outcome.
+ * A write has an unknown outcome if it ends while in flight, or if an earlier attempt got no definite answer
+ * (`unsure`).
  */
 import { keyIn, withAcknowledgement } from '../../wire/acknowledged-operation.ts';
 import type { Bytes, ClientMessage, RequestId, ServerMessage } from '../../wire/client-protocol.ts';
@@ -26,13 +26,13 @@ export type ReadAnswer = Extract<ServerMessage, { type: 'answer' }>;
 export type Answered = Written | ReadAnswer;
 export type Answer = Answered | { readonly type: 'greeted' };
 
-/** The driver's promise. The engine returns it with the result. */
+/** The resolve and reject functions of the driver's promise. The engine hands them back in the `Settlement`. */
 export interface Caller {
   resolve(answer: Answer): void;
   reject(error: QuorateError): void;
 }
 
-/** Gets the result: a caller, or a function of the engine itself. */
+/** The receiver of a request's result: the driver's promise, or a callback for the engine's own requests. */
 export type Asker = Caller | ((settlement: Settlement) => void) | null;
 
 interface Queue {
@@ -43,43 +43,42 @@ export interface Request {
   readonly id: RequestId;
   readonly asker: Asker;
   readonly work: Work;
-  /** An upper estimate of its size in a frame. */
+  /** An upper bound of the request's size in a frame, in bytes. */
   readonly bytes: number;
   readonly submittedAt: Millis;
   readonly deadline: Millis;
   place: Place;
-  /** How often it was sent. */
+  /** How many times the request was sent. */
   attempts: number;
-  /** This node is used only if there is no other. */
+  /** The connection on which the last attempt failed. The next attempt uses it only if no other has room. */
   avoid: Link | null;
   /**
-   * The next attempt does not count against the retry budget, because there is news of the cluster or it was already
-   * counted.
+   * True if the next attempt needs no token from the retry budget: a token was already taken for it, or the retry adds
+   * no load, as after a change of leader.
    */
   freePass: boolean;
   /** An attempt has ended with an unknown outcome. */
   unsure: boolean;
-  /** Its number in a session, from the first attempt on; null outside of sessions. */
+  /** The write's session and sequence number, assigned when it is sent; null before that and without a session. */
   slot: Slot | null;
   /** The most informative failure so far, for the error after a timeout. */
   telling: QuorateError | null;
-  /**
-   * The key that it writes; null if it does not write a single key. Undefined until it is first needed (key-order.ts).
-   */
+  /** The key that the request writes; null if it does not write a single key. Undefined until `keyOf` computes it. */
   key: string | null | undefined;
-  /** The position of its last attempt among all attempts; 0 before the first. */
+  /** The serial number of this request's last attempt, counting the attempts of all requests; 0 before the first. */
   sentAs: number;
   /**
-   * Attempts of other requests after this position may be applied before its next one. null if it will not be repeated.
+   * Attempts of other requests whose `sentAs` is greater than this value may be applied before this write's retry. Null
+   * while no retry is expected.
    */
   behindSend: number | null;
-  /** One of them may have been applied and has changed the same key (overtaking.ts). */
+  /** True if a later write to the same key may have been applied, so this write must not be retried (overtaking.ts). */
   isOvertaken: boolean;
   /** A later write to the same key whose answer decides whether this one is sent again. */
   waitsFor: Request | null;
-  /** Its position among all requests that were queued. */
+  /** A serial number that the request gets each time it is queued. It orders requests across lanes. */
   arrival: number;
-  /** The queue in which it waits. Only the queue changes this. */
+  /** The queue in which the request waits, or null. Only `Lane` changes this field and the two below. */
   lane: Queue | null;
   before: Request | null;
   behind: Request | null;
@@ -123,7 +122,9 @@ export type Settlement = { readonly id: RequestId; readonly asker: Asker } & (
   | { readonly ok: false; readonly error: QuorateError }
 );
 
-/** Requests of the engine itself already have their result. */
+/**
+ * Resolves or rejects the caller's promise. The engine's own requests are skipped: their callbacks have already run.
+ */
 export function settle(settlement: Settlement): void {
   const { asker } = settlement;
   if (asker === null || typeof asker === 'function') return;
@@ -131,7 +132,7 @@ export function settle(settlement: Settlement): void {
   else asker.reject(settlement.error);
 }
 
-/** Returns null unless the request writes a single key. The result is stored, because it is needed repeatedly. */
+/** Returns the key that the request writes; null unless it writes a single key. The result is cached in the request. */
 export function keyOf(request: Request): string | null {
   if (request.key === undefined) {
     const key = request.work.kind === 'write' ? keyIn(request.work.operation) : null;
@@ -165,12 +166,12 @@ function placed(
 
 const MAY_FAIL: ReadonlySet<string> = new Set(['get', 'past', 'txn']);
 
-/** Whether the answer belongs to this kind of request. Otherwise the node is faulty. */
+/** Whether the answer has the type and shape that the request expects. If not, the node has violated the protocol. */
 export function answers(request: Request, message: Answered): boolean {
   const { work } = request;
   if (work.kind !== 'read') return work.kind !== 'greeting' && message.type === 'written';
   if (message.type !== 'answer') return false;
-  // The revision may be compacted, a transaction may fail, and the answer may be too large.
+  // Only some queries can fail: a revision may be compacted, a transaction may fail, an answer may be too large.
   if (message.result.type === 'failure') return MAY_FAIL.has(work.query.type);
   if (message.result.type !== work.query.type) return false;
   if (message.result.type !== 'get' || work.query.type !== 'get') return true;

@@ -1,6 +1,6 @@
 /**
- * All open requests. Each is settled exactly once, at its deadline at the latest. A write is sent again only if no node
- * can still apply an earlier attempt.
+ * All open requests. Each is settled exactly once, at its deadline at the latest. A write without a session is sent
+ * again only after a node has answered that it was not applied.
  */
 import { type QuorateError, untraced } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
@@ -89,22 +89,22 @@ export class Requests {
     return id;
   }
 
-  /** The caller no longer waits. */
+  /** Fails a request that its caller has aborted, and cancels it at the node if it is in flight. */
   abort(id: number, reason: unknown): void {
     const request = this.#open.get(id);
     if (request !== undefined) this.#giveUp(request, failures.abortedBy(request, reason));
   }
 
-  /** The first node has accepted the connection. */
+  /** Settles the requests that wait for a connection (`connect`). Called when a node has welcomed this client. */
   greeted(): void {
     for (const request of this.#greetings) this.#succeed(request, { type: 'greeted' });
   }
 
-  /** Returns false if the node has answered something that was not requested. Then the connection must be closed. */
+  /** Handles a node's answer. Returns false if it does not fit its request; the connection must then be closed. */
   answered(link: Link, message: Answered, now: Millis): boolean {
     const asked = this.#open.inFlight(link, message.id);
-    // A read is also accepted from a node that was given up: a large answer takes long, and from the next node just as
-    // long.
+    // The answer to a read is accepted even if the read has moved to another node: a large answer is slow to arrive,
+    // and would be just as slow from the next node.
     const request = asked ?? (message.type === 'answer' ? this.#open.get(message.id) : undefined);
     if (request === undefined) return true;
     if (!answers(request, message)) return false;
@@ -133,8 +133,8 @@ export class Requests {
     link.release(request);
     if (error.outcome === 'not-applied') this.#overtaking.refused(request);
     else this.#strays(request);
-    // The write may wait for long. With its old number it would block later writes, deletions among them, when the
-    // window of numbers is full.
+    // Release the sequence number, because the retry may be far off. An unsettled number would fill the session's
+    // window and block later writes, including deletions that free space.
     if (!request.unsure) renumber(request);
     request.telling = failures.moreTelling(request.telling, error);
     // If a busy leader refuses a write, another node would only forward it to the same leader.
@@ -145,7 +145,10 @@ export class Requests {
     this.waiting.delay(request, now + delayMs);
   }
 
-  /** The connection has ended. Reads can be sent elsewhere; the outcome of writes is unknown. */
+  /**
+   * Handles a lost connection. Its requests in flight are retried, unless retries are off. Writes without a session
+   * fail with an unknown outcome instead.
+   */
   linkLost(link: Link, failure: QuorateError, now: Millis): void {
     for (const request of this.#open.allInFlight(link)) {
       const error = failures.connectionLost(request, link, failure);
@@ -161,7 +164,7 @@ export class Requests {
     }
   }
 
-  /** The request will be sent again, and the outcome of its last attempt is unknown. */
+  /** Records that a write will be retried although the outcome of its last attempt is unknown. Ignores reads. */
   #strays(request: Request): void {
     if (!isWrite(request)) return;
     request.unsure = true;
@@ -169,7 +172,7 @@ export class Requests {
     this.#overtaking.strayed(request);
   }
 
-  /** There is a leader again, so requests that were refused for lack of one are repeated at once. */
+  /** Retries at once the requests that were refused with NO_QUORUM. Called when a new leader is known. */
   leaderFound(): void {
     this.waiting.endDelaysOf((request) => {
       const concerned = request.telling?.code === 'NO_QUORUM';
@@ -178,7 +181,7 @@ export class Requests {
     });
   }
 
-  /** These requests can never be served. */
+  /** Fails every request that is not in flight. Called when all endpoints have refused this client permanently. */
   failWaiting(error: QuorateError): void {
     this.#failWhere(({ place }) => place.at !== 'inFlight', error);
   }
@@ -188,8 +191,8 @@ export class Requests {
   }
 
   /**
-   * Settles requests whose deadline has passed. If `isListening`, those in flight are left out. `whyWaiting` returns
-   * why a request was not sent.
+   * Fails the requests whose deadline has passed. While `isListening` is true, requests in flight are spared, because
+   * their answers may be unread. `whyWaiting` returns the error for a request that is still queued.
    */
   expire(now: Millis, isListening: boolean, whyWaiting: (request: Request) => QuorateError): void {
     for (const request of this.#open.dueBy(now)) {
@@ -207,7 +210,7 @@ export class Requests {
     this.waiting.turn(now, this.#budget);
   }
 
-  /** Sends requests elsewhere that can be repeated, if their connection is silent or has not answered for long. */
+  /** Moves requests that are safe to repeat to another node, if their node is silent, outdated or slow to answer. */
   moveRepeatable(links: Iterable<Link>, routes: Routes, now: Millis): void {
     if (!this.#retry) return;
     wakeUnanswered(links, routes.term, this.#open, now);
@@ -318,7 +321,7 @@ export class Requests {
     else this.#settled.push(settlement);
   }
 
-  /** Returns true once for each request. */
+  /** Removes the request from all queues and tables. Returns false if it was already settled. */
   #leave(request: Request): boolean {
     const { place } = request;
     if (place.at === 'settled') return false;

@@ -1,4 +1,4 @@
-/** Pauses before retries, and a limit for their number. */
+/** Backoff delays for retries and reconnects, and the budget that limits the number of retries. */
 import {
   BUDGET_CAP,
   BUDGET_PER_REQUEST,
@@ -13,12 +13,18 @@ import {
 /** Returns a uniformly distributed number in [0, 1). */
 export type Random = () => number;
 
-/** Full jitter: any time up to the limit of this attempt, so that clients that failed together spread out. */
+/**
+ * Returns the delay before a retry: exponential backoff with full jitter, so that clients that failed together spread
+ * out.
+ */
 export function retryDelayMs(attempt: number, random: Random): Millis {
   return random() * doubled(RETRY_BASE_MS, attempt, RETRY_CAP_MS);
 }
 
-/** Never 0, or an endpoint that refuses connections would be asked without a pause. */
+/**
+ * Returns the delay before reconnecting: 50 to 100 % of the exponential backoff. It is never 0, so that an endpoint
+ * that refuses connections is not dialed in a tight loop.
+ */
 export function redialDelayMs(failures: number, random: Random): Millis {
   return (0.5 + random() / 2) * doubled(REDIAL_BASE_MS, failures, REDIAL_CAP_MS);
 }
@@ -28,8 +34,9 @@ function doubled(baseMs: Millis, attempt: number, capMs: Millis): Millis {
 }
 
 /**
- * A token bucket. First attempts fill it and retries empty it. A retry that is answered returns its token. So
- * unsuccessful retries are limited, and requests that were refused in a crowd can continue once there is room.
+ * A token bucket that limits retries. First attempts and time add tokens, and each retry takes one. A retry that
+ * succeeds returns its token, so only unsuccessful retries are limited, and a burst of refused requests can proceed
+ * quickly once the cluster has capacity.
  */
 export class RetryBudget {
   #tokens = BUDGET_CAP;

@@ -6,11 +6,11 @@ import type { Random } from './retry-policy.ts';
 import type { Millis } from './timing.ts';
 import { isWrite, wantsLeader } from './work.ts';
 
-/** Computed once for each round of sending. */
+/** The connections that requests can use now. Computed once for each `drain`. */
 export interface Routes {
-  /** In their order, without those that are leaving or suspect. */
+  /** The usable connections: all except those whose node is leaving or has not answered a ping in time. */
   readonly links: readonly Link[];
-  /** The connection to the leader, if it is one of them. */
+  /** The connection to the leader; null if it is not among `links`. */
   readonly leader: Link | null;
   /** The newest term with a leader. */
   readonly term: number;
@@ -31,8 +31,9 @@ export function routesOver(all: Iterable<Link>, leaderId: string | null, now: Mi
 }
 
 /**
- * Returns the leader for requests that only it can decide, and the least busy node for others, since every node can
- * forward. Null while none has room: if the leader is full, other nodes would only forward to it.
+ * Chooses a connection: the leader for requests that need it, else `way` for writes, else the least busy node. Returns
+ * null if the request must wait for room. A request for a full leader waits too, because other nodes would only forward
+ * it to that leader.
  */
 export function route(request: Request, routes: Routes): Link | null {
   const { leader, way } = routes;
@@ -45,7 +46,10 @@ export function route(request: Request, routes: Routes): Link | null {
   return leastBusy(others.length > 0 ? others : roomy);
 }
 
-/** Another node would forward a write to the same leader, which already has it. */
+/**
+ * Whether an unanswered request may be sent to another node. A write without a session may not, because it could be
+ * applied twice. A write at the leader may not, because another node would only forward it to the same leader.
+ */
 export function mayMove(request: Request, from: Link, routes: Routes): boolean {
   const stays = countsTwice(request) || (from === routes.leader && isWrite(request));
   return !stays && hasAlternative(from, routes);
@@ -62,8 +66,8 @@ function leastBusy(links: readonly Link[]): Link | null {
 }
 
 /**
- * Returns a node that knows a leader, since others cannot continue. Of these, the one with the fewest watches of this
- * client; a random one if equal, so that many clients do not choose the same node.
+ * Chooses the connection for a watch. Prefers nodes that know a leader, since the others receive no new changes, and
+ * then the node with the fewest watches of this client. Ties are broken at random to spread clients over the nodes.
  */
 export function routeWatch({ avoid }: OpenWatch, { links }: Routes, random: Random): Link | null {
   const others = links.filter((link) => link !== avoid);

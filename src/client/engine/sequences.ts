@@ -1,12 +1,12 @@
 /**
- * The numbers of one session's writes, and which of their replies the cluster may drop.
+ * The sequence numbers of one session's writes, and which of their replies the cluster may drop.
  *
  *   1 … through      settled: acknowledged with the next write
  *   through + 1 …    in flight, or settled above one that is in flight
  *
- * While the caller was told that the outcome of a write is unknown, neither that write nor a later one is acknowledged,
- * so that `resolve` can still find out. If this leaves no room for new writes, the oldest unknown ones are given up. If
- * the cluster keeps too many replies for this session, all of them are. They then stay unknown.
+ * If a write has failed with an unknown outcome, neither its reply nor a later reply is acknowledged, so that `resolve`
+ * can still find the outcome. When this leaves no room for new writes, the oldest such writes are acknowledged anyway.
+ * When the cluster stores too many replies for this session, all of them are. Their outcomes then stay unknown.
  */
 import { WINDOW_MAX } from './timing.ts';
 
@@ -16,21 +16,23 @@ export class Sequences {
   #through = 0;
   readonly #settled = new Set<number>();
   readonly #unknown = new Set<number>();
-  /** How many writes may be in flight. Decreases when the cluster could not keep all their replies. */
+  /** How many writes may be in flight. Halved when the cluster refuses a write because it stores too many replies. */
   #window = WINDOW_MAX;
-  /** Writes up to here were sent before that was known. */
+  /** The last sequence number sent before the window was last halved. Refusals up to it do not halve it again. */
   #crowdedThrough = 0;
 
   constructor(session: bigint) {
     this.session = session;
   }
 
-  /** False while too many writes are in flight. Unknown ones make room when the next number is taken. */
+  /**
+   * Whether another write can get a sequence number. Writes with an unknown outcome do not block: `take` gives them up.
+   */
   get hasRoom(): boolean {
     return this.#inFlight < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
   }
 
-  /** Returns the number of the next write. There must be room. */
+  /** Returns the sequence number for the next write. `hasRoom` must be true. */
   take(): number {
     while (this.#isFull && this.#unknown.delete(this.#through + 1)) this.#settle(this.#through + 1);
     this.#next += 1;
@@ -43,8 +45,8 @@ export class Sequences {
   }
 
   /**
-   * A write was refused because the cluster keeps too many replies for this session. Gives up the unknown ones, whose
-   * replies take up the room, and halves the number of writes in flight. A single write always has room.
+   * Handles a write that was refused because the cluster stores too many replies for this session. Gives up on writes
+   * with an unknown outcome, so that their replies can be dropped, and halves the window, to no less than one write.
    */
   crowded(sequence: number): void {
     for (const unknown of this.#unknown) this.#settle(unknown);
@@ -62,24 +64,27 @@ export class Sequences {
     return this.#next - this.#through > WINDOW_MAX;
   }
 
-  /** Nobody will ask for its reply any more. */
+  /** Records that the outcome of this write is known, so its reply can be acknowledged. Grows the window by one. */
   settled(sequence: number): void {
     this.#unknown.delete(sequence);
     this.#settle(sequence);
     this.#window = Math.min(WINDOW_MAX, this.#window + 1);
   }
 
-  /** No write was executed under this number, and none will be. */
+  /** Releases a sequence number under which no write was executed or will be. */
   unused(sequence: number): void {
     this.#settle(sequence);
   }
 
-  /** The caller may ask for its outcome. */
+  /** Records that this write failed with an unknown outcome. Its reply stays unacknowledged for `resolve`. */
   unknown(sequence: number): void {
     if (sequence > this.#through) this.#unknown.add(sequence);
   }
 
-  /** Returns how far below this number all replies are acknowledged; null for none. */
+  /**
+   * Returns the acknowledgement to send with write `sequence`, as a distance: the replies up to `sequence` minus the
+   * result may be dropped. Null if no reply can be acknowledged yet.
+   */
   back(sequence: number): number | null {
     return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);
   }
@@ -93,7 +98,7 @@ export class Sequences {
   }
 }
 
-/** A number in a session. */
+/** The session and sequence number of one write. */
 export class Slot {
   readonly sequence: number;
   readonly #sequences: Sequences;
@@ -107,7 +112,10 @@ export class Slot {
     return this.#sequences.session;
   }
 
-  /** Returns how far below this number all replies are acknowledged; null for none. */
+  /**
+   * Returns the acknowledgement to send with this write, as a distance: the replies up to `sequence` minus the result
+   * may be dropped. Null if no reply can be acknowledged yet.
+   */
   back(): number | null {
     return this.#sequences.back(this.sequence);
   }
@@ -120,7 +128,7 @@ export class Slot {
     this.#sequences.unknown(this.sequence);
   }
 
-  /** The cluster keeps too many replies for the session. */
+  /** Records that this write was refused because the cluster stores too many replies for the session. */
   crowded(): void {
     this.#sequences.crowded(this.sequence);
   }

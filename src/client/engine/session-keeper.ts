@@ -7,7 +7,7 @@
  *              ├───────────────┘  this caller has too many sessions: writes go without one
  *              └► none, when opening failed: the next write tries again
  *
- * Its requests can be repeated on any node.
+ * The requests that open and renew a session are safe to repeat on any node.
  */
 import type { Reply } from '../../wire/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -29,9 +29,9 @@ import type { Work } from './work.ts';
 export interface SessionRequests {
   /** Sends a request. `heard` is called once, with its result. */
   ask(work: Work, timeoutMs: Millis, now: Millis, heard: (settlement: Settlement) => void): number;
-  /** Returns why the request has no answer yet. */
+  /** Returns the most informative failure of the open request `id` so far; null if it has had none. */
   telling(id: number): QuorateError | null;
-  /** No session could be opened. */
+  /** Fails the writes that wait for a session, because none could be opened. */
   refused(error: QuorateError): void;
 }
 
@@ -43,7 +43,7 @@ export interface SessionOptions {
 
 type State =
   | { readonly kind: 'none' }
-  /** `refusal`: that of the previous attempt. Writes do not wait for this one then. */
+  /** `refusal` is set if the previous attempt was refused. Writes then go without a session instead of waiting. */
   | { readonly kind: 'opening'; readonly request: number; readonly refusal: QuorateError | null }
   | { readonly kind: 'open'; readonly sequences: Sequences }
   | { readonly kind: 'refused'; readonly refusal: QuorateError; readonly againAt: Millis };
@@ -51,8 +51,8 @@ type State =
 /** The public status of the session. */
 export interface SessionStatus {
   /**
-   * `none`: there was no write yet, or the last session has ended; the next write opens one. `refused`: writes go
-   * without a session, so one whose connection breaks is not repeated, and `resolve` cannot tell its outcome.
+   * `none`: there was no write yet, or the last session has ended; the next write opens one. `refused`: writes are sent
+   * without a session, so a write whose connection breaks is not retried, and `resolve` cannot tell its outcome.
    */
   readonly state: 'none' | 'opening' | 'open' | 'refused';
   /** Why the session was refused; null otherwise. */
@@ -78,7 +78,9 @@ export class SessionKeeper {
     this.#ttlMs = sessionTtlMs;
   }
 
-  /** 62 random bits, so that no other client can guess the id that is made from them. */
+  /**
+   * Returns 62 random bits from which the cluster derives the session id, so that other clients cannot guess the id.
+   */
   #drawSecret(): bigint {
     const draw = (): bigint => BigInt(Math.floor(this.#random() * 2 ** 31));
     return (draw() << 31n) + draw();
@@ -92,12 +94,12 @@ export class SessionKeeper {
     return this.#renewAt;
   }
 
-  /** Returns why writes still wait for a session, if known. */
+  /** The most informative failure so far of the request that is opening the session; null if there is none. */
   get telling(): QuorateError | null {
     return this.#state.kind === 'opening' ? this.#requests.telling(this.#state.request) : null;
   }
 
-  /** Returns why writes go without a session; null if they have one. */
+  /** The error with which the cluster refused a session, while writes are sent without one; otherwise null. */
   get refusal(): QuorateError | null {
     return 'refusal' in this.#state ? this.#state.refusal : null;
   }
@@ -113,22 +115,23 @@ export class SessionKeeper {
   }
 
   /**
-   * Returns the operation that closes the session with the client; null if there is none. A session with a write of
-   * unknown outcome is left to expire, so that another client can still resolve it.
+   * Returns the operation that closes the session when the client closes. Returns null if there is no session, or if a
+   * write has an unknown outcome: the session is then left to expire, so that another client can still resolve the
+   * write.
    */
   farewell(): Uint8Array | null {
     if (this.#state.kind !== 'open' || this.#state.sequences.hasUnknown) return null;
     return encodeOperation({ type: 'sessionClose', id: this.#state.sequences.session });
   }
 
-  /** A node reported that this session does not exist. */
+  /** Forgets a session that a node has reported as gone. The next write opens a new session. */
   lost(session: bigint): void {
     if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
     this.#state = { kind: 'none' };
     this.#renewAt = Infinity;
   }
 
-  /** The outcome of this write is known now. */
+  /** Records that `resolve` has found the outcome of this write, so its reply can be acknowledged. */
   resolved(session: bigint, sequence: number): void {
     if (this.#state.kind === 'open' && this.#state.sequences.session === session) {
       this.#state.sequences.settled(sequence);

@@ -1,6 +1,6 @@
 /**
- * Writes in a session. Each has a number under which it takes effect once, however often it is sent. If the session has
- * ended and the write was sent only once, it was not executed, and gets a number in the next session.
+ * Writes in a session. Each has a sequence number, under which it takes effect at most once however often it is sent.
+ * If the session has ended and no earlier attempt can have been applied, the write is retried in the next session.
  */
 import type { QuorateError } from '../../wire/errors.ts';
 import { outsideOfSessions, withOperation } from './failures.ts';
@@ -8,17 +8,17 @@ import type { Request, Written } from './request.ts';
 import { Slot } from './sequences.ts';
 import type { SessionKeeper } from './session-keeper.ts';
 
-/** Whether the write still needs a number. */
+/** Whether the request is a waiting write that has no sequence number yet. */
 export function lacksSession({ work, slot, place }: Request): boolean {
   return work.kind === 'write' && slot === null && (place.at === 'queued' || place.at === 'delayed');
 }
 
-/** Whether a write without a number could be sent now, with a new number or, if sessions are refused, without one. */
+/** Whether a new write can be sent now: the session has a free sequence number, or writes go without a session. */
 export function hasNumbers(keeper: SessionKeeper | null): boolean {
   return keeper === null || (keeper.current?.hasRoom ?? keeper.refusal !== null);
 }
 
-/** Gives the write a number if it has none and there are sessions. */
+/** Assigns a sequence number to a write that has none, if a session is open. */
 export function takeSlot(request: Request, keeper: SessionKeeper | null): void {
   const sequences = keeper?.current ?? null;
   if (sequences === null || !lacksSession(request)) return;
@@ -26,8 +26,9 @@ export function takeSlot(request: Request, keeper: SessionKeeper | null): void {
 }
 
 /**
- * Decides what the engine does after the state machine answered a write in a session. A write that was not executed
- * gets a new number, so that later replies can be acknowledged, unless a copy under the old number may still arrive.
+ * Decides what to do with the reply to a write. `final`: give it to the caller. `anew`: the write was not executed, so
+ * retry it under a new sequence number, which lets later replies be acknowledged. `later`: retry it under the same
+ * number after a delay, because an earlier attempt may still arrive.
  */
 export function wordOn(
   request: Request,
@@ -44,19 +45,22 @@ export function wordOn(
     return 'anew';
   }
   const { code } = reply.failure;
-  // If the access token of this client was replaced, the session belongs to its old name.
+  // SESSION_NOT_OWNED also needs a new session: after a change of access token, the old token owns the old session.
   if (code !== 'SESSION_EXPIRED' && code !== 'SESSION_NOT_OWNED') return 'final';
   keeper?.lost(slot.session);
   return request.unsure ? 'final' : 'anew';
 }
 
-/** Drops the number. The write will be sent under another one. */
+/** Releases the write's sequence number. Its next attempt gets a new number. */
 export function renumber(request: Request): void {
   request.slot?.unused();
   request.slot = null;
 }
 
-/** Settles the number of a finished request, and adds to an unknown outcome what `resolve` needs. */
+/**
+ * Records the end of a request in its session, and returns the error for the caller. An error with an unknown outcome
+ * gets the `session/sequence` that `resolve` needs, or the reason why the write had no session.
+ */
 export function settleSlot(
   request: Request,
   error: QuorateError | null,

@@ -1,12 +1,12 @@
 import type { Millis } from './timing.ts';
 
 /**
- * Finds which of many places are due: a tree of times in which each node has the earlier of the two below it. Changing
- * a time changes few nodes, and a search only visits what is due.
+ * Stores one time for each place of a table, and finds the places that are due. It is a binary tree in which each inner
+ * node holds the minimum of its children, so an update takes O(log n) and a search visits only subtrees that are due.
  */
 
 export class Timetable {
-  /** The earliest time is at 1. The children of n are at 2n and 2n + 1. The second half are the places. */
+  /** The tree: the root is at index 1, the children of n are at 2n and 2n + 1, and the second half holds the leaves. */
   readonly #times: Float64Array;
   readonly #places: number;
 
@@ -16,12 +16,12 @@ export class Timetable {
     this.#times = new Float64Array(2 * places).fill(Infinity);
   }
 
-  /** Infinity if nothing is due. */
+  /** Returns the time that is set for `place`; Infinity if none is. */
   at(place: number): Millis {
     return this.#time(this.#places + place);
   }
 
-  /** The earliest time. */
+  /** The earliest time of all places; Infinity if none is set. */
   get next(): Millis {
     return this.#time(1);
   }

@@ -1,9 +1,9 @@
-/** Finds requests that should move to another node, because theirs will probably not answer. */
+/** Finds requests that should move to another node, because their node will probably not answer. */
 import type { Link } from './link.ts';
 import type { OpenRequests } from './open-requests.ts';
 import type { Millis } from './timing.ts';
 
-/** `term`: the newest term with a leader. */
+/** Makes the requests at outdated or silent nodes due for a move. `term` is the newest term with a known leader. */
 export function wakeUnanswered(links: Iterable<Link>, term: number, open: OpenRequests, now: Millis): void {
   for (const link of links) {
     if (link.becomesOutdated(term, now)) leaveOutdated(link, open, now);
@@ -12,8 +12,8 @@ export function wakeUnanswered(links: Iterable<Link>, term: number, open: OpenRe
 }
 
 /**
- * The node led before, or follows a former leader, and is cut off. Moving costs no retry token, because it follows news
- * from the cluster.
+ * Makes all requests due at a node that has not heard of the newest leader and is probably partitioned. Moving them
+ * costs no retry token, because the cause is a change of leader and not overload.
  */
 function leaveOutdated(link: Link, open: OpenRequests, now: Millis): void {
   for (const request of open.allInFlight(link)) {
@@ -22,7 +22,10 @@ function leaveOutdated(link: Link, open: OpenRequests, now: Millis): void {
   }
 }
 
-/** If a second node is silent too, the connection of this client is probably busy with a large answer. */
+/**
+ * Makes the requests at a silent node due, but only first attempts. If a retry also meets silence, the client's own
+ * network is probably busy with a large answer, and moving again would not help.
+ */
 function leaveSilent(link: Link, open: OpenRequests): void {
   for (const request of open.allInFlight(link)) {
     if (request.attempts === 1) open.wake(request, link.arrivesBy(request));

@@ -1,6 +1,6 @@
 /**
- * Requests that are not in flight: those that can be sent, in the order of arrival, and those that wait before a retry.
- * Limited in number, bytes and time, so that a program that is faster than the cluster gets refusals.
+ * The queues of requests that are not in flight: those that are ready to send, in the order of arrival, and those that
+ * wait for a retry. Count, bytes and expected wait are limited, so a program that outpaces the cluster gets OVERLOADED.
  */
 import { KeyOrder } from './key-order.ts';
 import { inTurn, Lane } from './lane.ts';
@@ -17,8 +17,8 @@ export class WaitingRoom {
   readonly #aheadLane = new Lane();
   readonly #leaderLane = new Lane();
   /**
-   * Writes without a session number. They are skipped while there are no numbers; under overload there may be
-   * thousands.
+   * Writes without a sequence number. They have their own lane so that all of them, thousands under overload, can be
+   * skipped at once while the session has no free number.
    */
   readonly #unnumberedLane = new Lane();
   readonly #anyLane = new Lane();
@@ -31,11 +31,11 @@ export class WaitingRoom {
   #lastHold = 0;
   /** The calls of `holdWrites` that are still in force, oldest first. */
   readonly #holds = new Set<number>();
-  /** Writes, with the newest hold that was active when they arrived. */
+  /** Writes that `holdWrites` holds back, each with the number of the latest hold at the time of its arrival. */
   readonly #heldBack = new Map<Request, number>();
   readonly order = new KeyOrder();
   readonly #pace = new QueuePace();
-  /** Including writes that wait for earlier ones to the same key (key-order.ts). */
+  /** Number of queued requests, including writes that wait for earlier writes to the same key (key-order.ts). */
   #queued = 0;
   /** Requests that left the queue since the last turn. */
   #left = 0;
@@ -45,8 +45,9 @@ export class WaitingRoom {
   }
 
   /**
-   * Returns the queues in the order in which they are sent. What writes wait for goes first. Reads that any node can
-   * serve do not wait behind requests for the leader. `hasNumber`: whether another write can get a session number now.
+   * Yields the queues in the order in which they are sent: urgent requests, requests for the leader, then reads that
+   * any node can serve. Those reads have their own queue so that a full leader does not block them. `hasNumber` returns
+   * whether another write can get a sequence number now.
    */
   *lines(hasNumber: () => boolean): Generator<Iterable<Request>> {
     yield this.#aheadLane;
@@ -55,7 +56,7 @@ export class WaitingRoom {
     yield this.#anyLane;
   }
 
-  /** Whether a write waits for a session, or for a number in it. */
+  /** Whether a write waits for a session, or for a free sequence number. */
   get someLacksSession(): boolean {
     return this.#unnumberedLane.size > 0;
   }
@@ -68,14 +69,17 @@ export class WaitingRoom {
     return this.#queued + this.#delayed.size + this.#tokenless.size;
   }
 
-  /** Only for new requests. One that was accepted can always return to the queue. */
+  /** Whether a new request is accepted, given the queue's size and expected wait. Retries are never checked. */
   admits(timeoutMs: Millis, now: Millis): boolean {
     if (this.size === 0) return true;
     if (this.size >= WAITING_MAX || this.#bytes >= WAITING_BYTES_MAX) return false;
     return this.#pace.waitMs(this.#queued, now) <= waitMsMax(timeoutMs);
   }
 
-  /** Whether there is room for a request that is never refused, or an urgent one. Each has a limit of its own. */
+  /**
+   * Whether there is room for a request that bypasses `admits` (see `isNeverRefused`). Its limit is twice
+   * `WAITING_MAX`, or three times for an urgent request.
+   */
   hasRoomFor(work: Work): boolean {
     return this.size < (goesAhead(work) ? 3 : 2) * WAITING_MAX;
   }
@@ -157,7 +161,7 @@ export class WaitingRoom {
     }
   }
 
-  /** Ends the delay of these requests, since what they waited for has happened. */
+  /** Queues at once the delayed requests that satisfy `concerned`. */
   endDelaysOf(concerned: (request: Request) => boolean): void {
     for (const lane of [this.#delayed, this.#tokenless]) {
       for (const request of lane) if (concerned(request)) this.#endDelay(request);

@@ -1,4 +1,4 @@
-/** All open watches. Each is served by one node and moves to another one when that is lost. */
+/** All open watches. Each is served by one node, and moves to another node if its node is lost. */
 import type { RequestId, ServerMessage } from '../../wire/client-protocol.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -20,7 +20,7 @@ type Failed = Extract<ServerMessage, { type: 'failed' }>;
 export interface WatchStatus {
   /** The node that serves the watch; null if there is none. */
   readonly node: string | null;
-  /** For how long it has served the watch. */
+  /** How long that node has served the watch, in milliseconds; 0 without a node. */
   readonly attachedMs: Millis;
   /** All changes up to this revision were reported. */
   readonly revision: number;
@@ -34,11 +34,11 @@ export class Watches {
   readonly #open = new Map<WatchId, OpenWatch>();
   /** Watches that no node serves. */
   readonly #waiting = new Set<OpenWatch>();
-  /** Watches that no node has accepted yet. These have a deadline; others end only when they are closed. */
+  /** Watches that no node has accepted yet. Only these can time out. */
   readonly #untaken = new Set<OpenWatch>();
   #news: WatchNews[] = [];
   #lastId: WatchId = 0;
-  /** When to look for silent watches again; not later than the first one is due. */
+  /** When to check again for watches that their node has stopped reporting on. */
   #nextCheck: Millis = Infinity;
 
   constructor(outbox: Outbox, random: Random, { retry }: { readonly retry: boolean }) {
@@ -47,7 +47,7 @@ export class Watches {
     this.#retry = retry;
   }
 
-  /** `timeoutMs`: time until a node must have accepted the watch. */
+  /** Opens a watch. It fails unless a node accepts it within `timeoutMs`. */
   open(terms: WatchTerms, timeoutMs: Millis, now: Millis): WatchId {
     this.#lastId += 1;
     const watch = new OpenWatch(this.#lastId, terms, now + timeoutMs);
@@ -77,11 +77,13 @@ export class Watches {
     return { node: attachment?.link.nodeId ?? null, attachedMs, revision: next - 1 };
   }
 
-  /** Returns why the connection must be closed, because the node sent something impossible; null if all is well. */
+  /**
+   * Handles events or progress from a node. Returns null, or the protocol violation for which to close the connection.
+   */
   heard(link: Link, message: WatchMessage, now: Millis): string | null {
     if (message.type === 'progress')
       return this.#told(link, message.id, now, (watch) => watch.progress(message));
-    // Copies the part of a revision, so that it does not keep the rest of its frame in memory.
+    // A partial revision is buffered, so copy it: a view would keep its whole frame in memory.
     const encoded = message.more ? new Uint8Array(message.events) : message.events;
     const events = decodeWatchEvents(encoded, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
     if (!events.ok) return events.reason;
@@ -110,7 +112,7 @@ export class Watches {
     return null;
   }
 
-  /** Returns false if no watch has this number. */
+  /** Handles a `failed` message for a watch. Returns false if no watch on this connection has the message's id. */
   failed(link: Link, failed: Failed, now: Millis): boolean {
     const watch = link.watches.get(failed.id);
     if (watch === undefined) return false;
@@ -128,7 +130,7 @@ export class Watches {
     for (const watch of watches) this.#wait(watch, failure, now);
   }
 
-  /** Looks for another node, because this one cannot serve the watch. */
+  /** Detaches the watch from a node that cannot serve it and schedules a retry. Ends the watch if retries are off. */
   #wait(watch: OpenWatch, error: QuorateError, now: Millis): void {
     const { attachment } = watch;
     if (!this.#retry) return this.#end(watch, error);
@@ -237,7 +239,7 @@ export class Watches {
     this.#untaken.delete(watch);
   }
 
-  /** This process was paused, so the nodes were not silent. */
+  /** Extends the watches' silence timeouts by `pausedMs`, during which this process was paused. */
   forgive(pausedMs: Millis): void {
     for (const { attachment } of this.#open.values()) if (attachment !== null) attachment.heardAt += pausedMs;
   }
@@ -248,7 +250,10 @@ export class Watches {
     return news;
   }
 
-  /** A watch that could move now, and for which there is no node, waits for news of the nodes. */
+  /**
+   * Returns when the next timeout or retry of a watch is due. A retry that is overdue for lack of a node needs no
+   * timer: the next connection event triggers it.
+   */
   wakeAt(now: Millis): Millis {
     let wakeAt = this.#open.size === 0 ? Infinity : this.#nextCheck;
     for (const { retryAt } of this.#waiting) if (retryAt > now) wakeAt = Math.min(wakeAt, retryAt);

@@ -4,7 +4,7 @@ import { encodeOperation } from '../../wire/operation-codec.ts';
 import { isDeferrable, keepsAlive } from '../../wire/precedence.ts';
 import { isLinearizable } from '../../wire/read-level.ts';
 
-/** The work of a request, and how it is sent. */
+/** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
 export type Work =
   | { readonly kind: 'write'; readonly operation: Bytes }
   /** A write outside of any session that may be applied any number of times. */
@@ -18,7 +18,7 @@ export type Work =
   /** Settles when the first node has accepted the connection. `connect` waits for this. */
   | { readonly kind: 'greeting' };
 
-/** Returns the type of its operation or query, for monitoring. */
+/** Returns the name of the request's operation or query, for monitoring. */
 export function nameOfWork(work: Work): string {
   if (work.kind === 'greeting') return 'connect';
   if (work.kind === 'read') return work.query.type;
@@ -29,7 +29,7 @@ export function nameOfWork(work: Work): string {
 const MESSAGE_OVERHEAD_BYTES = 64;
 const KEY_OVERHEAD_BYTES = 5;
 
-/** Returns an upper estimate of its size in a frame. */
+/** Returns an upper bound of the request's size in a frame, in bytes. */
 export function bytesOf(work: Work): number {
   if (work.kind === 'greeting') return 0;
   const payload = work.kind === 'read' ? bytesOfQuery(work.query) : work.operation.length;
@@ -51,12 +51,15 @@ export function wantsLeader(work: Work): boolean {
   return work.kind === 'read' ? isLinearizable(work.level) : work.kind !== 'greeting';
 }
 
-/** These requests are accepted even under overload. Otherwise a busy program would lose the locks that it holds. */
+/**
+ * Whether the request bypasses the normal overload check. Otherwise a busy program could not renew or release its
+ * locks.
+ */
 export function isNeverRefused(work: Work): boolean {
   return work.kind === 'greeting' || (work.kind !== 'read' && !isDeferrable(work.operation));
 }
 
-/** Whether the request is sent before all others, and even if there is no room for them. */
+/** Whether the request is an urgent keep-alive. It is sent before all others, even on a connection that is full. */
 export function goesAhead(work: Work): boolean {
   return work.kind === 'repeat' && keepsAlive(work.operation);
 }

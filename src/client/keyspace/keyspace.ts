@@ -79,14 +79,15 @@ export class Keyspace<In, Out> {
   }
 
   /**
-   * Returns the keys that begin with a prefix, without that prefix: in `db.namespace('settings/')` the key `a` is
-   * `settings/a`. Ranges stay inside; `{ prefix: '' }` means the whole namespace. Namespaces can be nested.
+   * Returns a view of the keys that begin with a prefix, without that prefix: in `db.namespace('settings/')` the key
+   * `a` is `settings/a`. Ranges are limited to the namespace; `{ prefix: '' }` means all of it. Namespaces can be
+   * nested.
    */
   namespace(prefix: Key): Keyspace<In, Out> {
     return new Keyspace(this.#calls, this.#view.below(prefix));
   }
 
-  /** Returns the same keys with converted values: `db.withCodec(json<Settings>())`. */
+  /** Returns a view of the same keys whose values pass through a codec: `db.withCodec(json<Settings>())`. */
   withCodec<NewIn, NewOut>(codec: Codec<NewIn, NewOut>): Keyspace<NewIn, NewOut> {
     return new Keyspace(this.#calls, this.#view.through(checkedCodec(codec)));
   }
@@ -99,7 +100,7 @@ export class Keyspace<In, Out> {
    */
   put(key: Key, value: In, options: PutOptions = NO_OPTIONS): Promise<PutResult<Out>> {
     let fence: Fence | undefined;
-    // Not called if the request is refused, so nothing is encoded in vain.
+    // The operation is built lazily, so that a put that is refused for overload costs no encoding.
     const operation = (): Operation => {
       const terms = options === NO_OPTIONS ? PLAIN_PUT : putTerms(options);
       fence = terms.fence;
@@ -121,7 +122,7 @@ export class Keyspace<In, Out> {
     return { entry: this.#firstEntry(answer), ...facts, revision: options.atRevision ?? facts.revision };
   }
 
-  /** Returns the records of several keys as they were at one moment, one place for each key. */
+  /** Returns the records of several keys at one revision, in the order of `keys`; undefined for a missing key. */
   async getMany(
     keys: readonly Key[],
     options: ReadOptions = NO_OPTIONS,
@@ -206,10 +207,7 @@ export class Keyspace<In, Out> {
     return cache;
   }
 
-  /**
-   * Executes all steps at once, as one revision, or rejects and executes none. With `when`, it chooses between two
-   * lists:
-   */
+  /** Executes all steps atomically, as one revision, or rejects and executes none. */
   txn<const Do extends readonly TxnStep<In>[]>(
     txn: SpeltTxn<Do, readonly [], In> & { readonly when?: undefined },
     options?: CallOptions,
@@ -234,9 +232,9 @@ export class Keyspace<In, Out> {
   }
 
   /**
-   * Runs a function that reads and writes keys, and stores all its writes at once if nothing that it read has changed.
-   * Otherwise it runs the function again, so the function should do nothing else. Returns its result. If it throws,
-   * nothing is written.
+   * Runs a function that reads and writes keys, and commits all its writes atomically if nothing that it read has
+   * changed. Otherwise the function runs again, so it should have no other side effects. Returns the function's result.
+   * If the function throws, nothing is written.
    */
   async transact<Result>(
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,
@@ -246,7 +244,7 @@ export class Keyspace<In, Out> {
     if (typeof body !== 'function') throw new QuorateError('INVALID_ARGUMENT', 'a transaction is a function');
     const attemptsMax = wholeNumber('attemptsMax', options.attemptsMax ?? ATTEMPTS_MAX, 1);
     const limits = this.#calls.deadline(options);
-    // Checks the option now, since the function may take long.
+    // Validate `fence` before running the function, so that an invalid option fails at once.
     const checked = fenceOf(options);
     const { fence } = options;
     const shown = fence === undefined ? {} : { fence };

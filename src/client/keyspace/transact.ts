@@ -16,17 +16,19 @@ import type { DeleteStep, IncrementStep, PutStep, TxnCompare } from './txn-types
 import type { Value } from '../arguments/values.ts';
 import type { View } from '../arguments/view.ts';
 
-/** Reads keys at the given revision, or at the present one, which it returns. */
+/**
+ * Reads keys at `atRevision`, or at the current revision if it is undefined. Also returns the revision that was read.
+ */
 type ReadAt<Out> = (
   keys: readonly Key[],
   atRevision: number | undefined,
 ) => Promise<{ readonly revision: number; readonly entries: readonly (Entry<Out> | undefined)[] }>;
 
-/** The requests of `transact`, within its time. */
+/** The operations that `transact` needs from the client. All of them share the deadline of the call. */
 export interface Requests<In, Out> {
   readonly view: View<In, Out>;
   readonly read: ReadAt<Out>;
-  /** Returns false if a comparison did not hold and nothing was written. */
+  /** Sends the transaction. Returns false if a comparison did not hold and nothing was written. */
   readonly commit: (txn: Commit) => Promise<boolean>;
   readonly pause: (msMax: number) => Promise<void>;
 }
@@ -37,8 +39,8 @@ export interface Commit {
 }
 
 /**
- * Pause after a failed attempt, in milliseconds: a random part of it, multiplied by the number of attempts. Of several
- * programs that begin at once, one succeeds. Doubling the pause would favour those that have just begun.
+ * Base of the backoff after a conflict, in milliseconds: the pause is random, up to this value times the number of
+ * attempts. The growth is linear because exponential backoff would favour programs that have just begun.
  */
 const PAUSE_MS = 25;
 
@@ -58,7 +60,7 @@ export async function transact<In, Out, Result>(
   throw new QuorateError('CONFLICT', message);
 }
 
-/** Returns null if something that was read has changed. */
+/** Runs `body` once and commits its writes. Returns null if it must run again because of a conflict or compaction. */
 async function tried<In, Out, Result>(
   body: Body<In, Out, Result>,
   { view, read, commit }: Requests<In, Out>,
@@ -83,8 +85,8 @@ type Write =
   | { readonly type: 'increment'; readonly by: bigint };
 
 /**
- * The argument of the function. All reads are of one revision, and all writes take effect at once or not at all. Every
- * key that was read is compared at the end, absent ones too. It can only be used while the function runs.
+ * The argument of the function passed to `transact`, usable only while that function runs. All reads see one revision,
+ * and all writes take effect atomically. The commit checks every key that was read, including absent keys.
  */
 export class Transaction<In = Value, Out = Uint8Array> {
   readonly #view: View<In, Out>;
@@ -101,13 +103,13 @@ export class Transaction<In = Value, Out = Uint8Array> {
     this.#readAt = readAt;
   }
 
-  /** Returns the record as it was when the transaction began, or as the transaction has put it since. */
+  /** Returns the record at the revision of the transaction's first read, or as the transaction has written it since. */
   async get(key: Key): Promise<Entry<Out> | undefined> {
     const [entry] = await this.getMany([key]);
     return entry;
   }
 
-  /** Returns one place for each key. Records that the transaction itself has put have revision 0. */
+  /** Returns the records in the order of `keys`. Records that the transaction itself has put have revision 0. */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#checkOpen();
     const texts = listOf('keys', keys).map((key) => this.#view.name(key));
@@ -126,11 +128,11 @@ export class Transaction<In = Value, Out = Uint8Array> {
     });
   }
 
-  /** Like every put, it takes the key off its lease unless an option says otherwise. */
+  /** Buffers a put. Like every put, it detaches the key from its lease unless `lease` or `keepLease` is given. */
   put(key: Key, value: In, options: LeaseChoice = {}): void {
     checkFields('a put in a transaction', options, ['lease', 'keepLease']);
     leaseOf(options);
-    // Copied, because it is sent only when the function has ended.
+    // Copy the value, because the caller may change it before the transaction is committed.
     const bytes = new Uint8Array(this.#view.value(value));
     this.#write(key, { type: 'put', value: bytes, hangsOn: { ...options } });
   }
@@ -164,17 +166,17 @@ export class Transaction<In = Value, Out = Uint8Array> {
     return this.#view.entry({ ...record, lease: typeof lease === 'bigint' ? lease : 0n });
   }
 
-  /** The first read determines the revision of all others. Reads that begin before its answer wait for it. */
+  /** Reads keys from the cluster. The first read fixes the revision for all others, which wait for its answer. */
   async #fetch(keys: readonly string[]): Promise<readonly (Entry<Out> | undefined)[]> {
     if (this.#snapshot === null) {
       const first = this.#readAt(keys, undefined);
       this.#snapshot = first.then(({ revision }) => revision);
-      // The caller gets this error from `first`.
+      // Avoid an unhandled rejection: the caller gets the same error from `first`.
       this.#snapshot.catch(() => {});
       try {
         return (await first).entries;
       } catch (error) {
-        // There is no revision yet. A smaller read may succeed.
+        // The failed read fixed no revision, so let the next read try: a read of fewer keys may succeed.
         this.#snapshot = null;
         throw error;
       }
@@ -200,7 +202,10 @@ export class Transaction<In = Value, Out = Uint8Array> {
     return this.#isOvertaken;
   }
 
-  /** Ends the transaction. Returns null if it wrote nothing: everything that it read was of one revision. */
+  /**
+   * Ends the transaction and returns what to commit. Returns null if it wrote nothing: its reads all saw one revision
+   * and need no check.
+   */
   end(): Commit | null {
     this.#isOver = true;
     if (this.#writes.size === 0) return null;

@@ -1,4 +1,4 @@
-/** Converts a transaction to the form that nodes take. Unknown fields are refused, as in options. */
+/** Converts a transaction to its wire form. Unknown fields are refused, so that a misspelt condition is not ignored. */
 import type {
   Compare,
   Fence,
@@ -79,7 +79,7 @@ function operandOf<In>(compare: TxnCompare<In>, view: View<In, unknown>): Operan
   if (OPERANDS.filter((operand) => operand in compare).length !== 1) {
     throw invalid(`a compare has one of ${OPERANDS.join(', ')}`);
   }
-  // Copied, because a transaction that only reads is encoded again for each attempt.
+  // Copy the value: a read-only transaction is encoded again for each attempt, and the caller may change the bytes.
   if ('value' in compare) return { type: 'value', value: new Uint8Array(view.value(compare.value)) };
   if ('version' in compare) return { type: 'version', number: wholeNumber('version', compare.version, 0) };
   if ('createRevision' in compare) {

@@ -64,8 +64,8 @@ export type TxnStep<In = Value> =
 type AnySteps = readonly TxnStep<unknown>[];
 
 /**
- * A condition of a step that does not hold rejects the whole transaction with CONFLICT. Use `when` to choose between
- * two ways.
+ * A put in a transaction. If one of its conditions does not hold, the whole transaction rejects with CONFLICT. To
+ * branch instead of failing, use `when`.
  */
 export interface PutStep<In = Value> extends KeyConditions, LeaseChoice, FenceChoice, TicketChoice {
   readonly put: Key;
@@ -100,7 +100,7 @@ export interface GetManyStep extends PastStep {
   readonly getMany: readonly Key[];
 }
 
-/** Reads one page. If there is `more`, continue after (reverse: before) the last entry. */
+/** Reads one page of a range. If the result has `more`, scan on after its last entry (before it, with `reverse`). */
 export interface ScanStep extends PastStep, RevisionBounds {
   readonly scan: Range;
   readonly limit?: number | undefined;
@@ -118,8 +118,8 @@ export interface NestedStep<In = Value> {
 }
 
 /**
- * Refuses fields that a kind of step does not have. The compiler allows them where it infers a type, and a misspelt
- * `ifRevision` would only be refused at run time.
+ * Makes unknown fields in a step a compile error. TypeScript allows extra fields where it infers a type, so a misspelt
+ * `ifRevision` would otherwise be refused only at run time.
  */
 export type SpeltTxn<Do extends AnySteps, Otherwise extends AnySteps, In> = Txn<Do, Otherwise, In> & {
   readonly do: Spelt<Do>;
@@ -132,7 +132,7 @@ type SpeltStep<Step> = Step extends unknown
   ? { readonly [Field in Exclude<keyof Step, FieldsOf<keyof Step>>]: never }
   : never;
 
-/** The fields of all kinds with this verb. */
+/** The field names of the step type that has the key `Name`, such as `'put'`. */
 type FieldsOf<Name> = Name extends Verb
   ? keyof Extract<TxnStep, { readonly [Each in Name]: unknown }>
   : never;
@@ -140,8 +140,8 @@ type FieldsOf<Name> = Name extends Verb
 type Verb = 'put' | 'delete' | 'increment' | 'get' | 'getMany' | 'scan' | 'count' | 'txn';
 
 /**
- * `succeeded`: the comparisons held, and `do` was executed. `revision`: that of the transaction, or the present one if
- * it changed nothing.
+ * The result of a transaction. `succeeded` is true if the comparisons held and `do` was executed. `revision` is the
+ * revision that the transaction created, or the current revision if it changed nothing.
  */
 export type TxnResult<
   Do extends AnySteps = readonly TxnStep[],
@@ -151,7 +151,7 @@ export type TxnResult<
   | TxnDone<Do, Out>
   | { readonly succeeded: false; readonly revision: number; readonly results: ResultsOf<Otherwise, Out> };
 
-/** The result of a transaction without comparisons. */
+/** The result of a transaction that executed `do`, as one without comparisons always does. */
 export interface TxnDone<Do extends AnySteps = readonly TxnStep[], Out = Uint8Array> {
   readonly succeeded: true;
   readonly revision: number;

@@ -3,25 +3,25 @@ import { TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
 import { RENEWALS_PER_TTL } from '../engine/timing.ts';
 import type { CallOptions } from '../arguments/options.ts';
 
-/** The functions that a lease uses of its client. */
+/** The client functions that a `Lease` needs. */
 export interface LeaseHolder {
   /** Milliseconds of a monotonic clock. */
   now(): number;
   schedule(delayMs: number, run: () => void): () => void;
   renew(lease: bigint, options: { readonly timeoutMs: number }): Promise<unknown>;
   revoke(lease: bigint, options: CallOptions): Promise<number>;
-  /** The lease is no longer renewed. */
+  /** Called when the client has stopped renewing the lease. */
   ended(lease: Lease): void;
 }
 
 export interface Granted {
   readonly id: bigint;
   readonly ttlMs: number;
-  /** When the lease was asked for. */
+  /** When the grant request was sent, in monotonic milliseconds. */
   readonly askedAt: number;
 }
 
-/** Pause after a failed renewal, as a share of the time to live. */
+/** A failed renewal is retried after the time to live divided by this number. */
 const AGAIN_PER_TTL = 10;
 
 /**
@@ -51,29 +51,27 @@ export class Lease implements AsyncDisposable {
     this.#renewAgain(askedAt);
   }
 
-  /**
-   * Aborts when the lease may have ended, with a QuorateError as reason. It does not abort when the lease is revoked
-   * here.
-   */
+  /** Aborts when the lease may have ended, with a QuorateError as reason. It does not abort after `revoke`. */
   get lost(): AbortSignal {
-    // After a pause of the process, a program may read this before the timer has rung.
+    // Check the expiry here too: after a pause of the process, a program may read `lost` before the timer fires.
     if (this.#holder.now() >= this.#livesUntil) this.abandon(notRenewed(this.id, this.#failure));
     return this.#lost.signal;
   }
 
-  /** Ends the lease and deletes its keys. Returns their number. */
+  /** Ends the lease and deletes its keys. Returns the number of deleted keys. */
   async revoke(options: CallOptions = {}): Promise<number> {
     this.#end();
     return await this.#holder.revoke(this.id, options);
   }
 
-  /** Revokes the lease. If that fails, it ends by itself. */
+  /** Revokes the lease. If that fails, the lease expires after its time to live. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#ended) await this.end();
   }
 
   /**
-   * The same, also for a lost lease, which the cluster may still have. `reason`: reported to programs that rely on it.
+   * Revokes the lease and ignores a failure to do so. It also works for a lost lease, which the cluster may still have.
+   * If `reason` is given, `lost` aborts with it.
    */
   async end(timeoutMs?: number, reason?: QuorateError): Promise<void> {
     if (reason !== undefined) this.abandon(reason);
@@ -82,14 +80,14 @@ export class Lease implements AsyncDisposable {
     });
   }
 
-  /** Stops renewing the lease. */
+  /** Stops renewing the lease and aborts `lost` with `reason`. */
   abandon(reason: QuorateError): void {
     if (this.#ended) return;
     this.#end();
     this.#lost.abort(reason);
   }
 
-  /** For logs, since JSON has no bigint. */
+  /** Returns the id as a decimal string, because `JSON.stringify` throws on a bigint. */
   toJSON(): { readonly id: string; readonly ttlMs: number } {
     return { id: String(this.id), ttlMs: this.ttlMs };
   }
@@ -100,7 +98,7 @@ export class Lease implements AsyncDisposable {
     this.#holder.ended(this);
   }
 
-  /** Counts from when the last renewal was sent: after a failover its answer may have taken long. */
+  /** Schedules the next renewal relative to when the last one was sent, since its answer may have been slow. */
   #renewAgain(askedAt: number): void {
     this.#renewIn(askedAt + this.ttlMs / RENEWALS_PER_TTL - this.#holder.now());
   }

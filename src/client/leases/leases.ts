@@ -12,26 +12,26 @@ import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import { answerOf, replyOf } from '../requests/replies.ts';
 import { resolveWrite, sequenceOf } from '../requests/resolve.ts';
 
-/** Can be given as `lease` of a put. */
+/** A lease that the SDK does not renew. It can be passed as the `lease` option of a put. */
 export interface GrantedLease {
   readonly id: bigint;
   readonly ttlMs: number;
 }
 
-/** The state of a lease when the question was answered. */
+/** The state of a lease when the cluster answered. */
 export interface LeaseState {
   readonly id: bigint;
-  /** The client that it was granted to, such as `token:ci`. */
+  /** The identity of the client that the lease was granted to, such as `token:ci`. */
   readonly caller: string;
   readonly ttlMs: number;
-  /** 0: it ends unless it is renewed first. */
+  /** Time until the lease expires. 0 means that it is due to expire, unless a renewal arrives first. */
   readonly remainingMs: number;
-  /** Number of keys that belong to it. */
+  /** Number of keys that are attached to the lease. */
   readonly keyCount: number;
 }
 
 export interface LeaseDetails extends LeaseState {
-  /** Its first thousand keys, in key order. */
+  /** The first thousand keys of the lease, in key order. */
   readonly keys: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export class Leases {
   readonly #kept = new Set<Lease>();
   /** Set once the client closes. Then no lease is renewed any more. */
   #ended: Promise<void> | null = null;
-  /** Leases that are being granted or revoked. The cluster may have some that this client does not know yet. */
+  /** Grants and revocations in progress. `endAll` waits for them, since a pending grant may still create a lease. */
   readonly #underWay = new Set<Promise<unknown>>();
 
   /** Use `db.leases`. */
@@ -50,7 +50,7 @@ export class Leases {
     this.#calls = calls;
   }
 
-  /** The same as `db.lease`. */
+  /** Grants a lease and renews it until it is revoked. `db.lease` calls this. */
   async keep(options: GrantOptions): Promise<Lease> {
     if (this.#ended !== null) throw closed();
     return await this.#awaited(this.#granted(options));
@@ -67,8 +67,8 @@ export class Leases {
   }
 
   /**
-   * If granting took longer than the lease lives, as it can without a leader, the lease has ended already. Then asks
-   * for another one.
+   * Grants a lease that is renewed. If the grant took longer than the time to live, as it can during an election, that
+   * lease already counts as lost, and another is requested.
    */
   async #granted(options: GrantOptions): Promise<Lease> {
     checkNames('grant', options);
@@ -87,7 +87,8 @@ export class Leases {
   async #grantedOnce(options: GrantOptions): Promise<Lease> {
     const askedAt = this.#calls.driver.now();
     const { id } = await this.grant(options).catch((error: unknown) => {
-      // If this fails, the lease ends by itself.
+      // The grant may have been applied anyway, so revoke its lease in the background. If that fails, the lease
+      // expires.
       void this.#awaited(Promise.allSettled([this.#forsake(error)]));
       throw error;
     });
@@ -114,11 +115,11 @@ export class Leases {
   }
 
   /**
-   * Ends all leases because the client closes. Their holders are told, and their keys are deleted at once if the
-   * cluster can be reached.
+   * Revokes all leases that this client renews, because it is closing. Their `lost` signals abort, and their keys are
+   * deleted at once if the cluster is reachable.
    */
   async endAll(): Promise<void> {
-    // One turn later, so that programs which ask for another lease now are refused.
+    // Start in a microtask, so that `#ended` is already set when a `lost` listener asks for another lease.
     this.#ended ??= Promise.resolve().then(() => this.#endAll());
     await this.#ended;
   }
@@ -128,12 +129,12 @@ export class Leases {
     await this.#calls.awaited(Promise.allSettled([...farewells, this.#untilNoneIsUnderWay()]), FAREWELL);
   }
 
-  /** Calls that were just aborted still have to find out whether they got a lease. */
+  /** Waits until no grant or revocation is in progress. An aborted grant may add a revocation while this waits. */
   async #untilNoneIsUnderWay(): Promise<void> {
     while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
   }
 
-  /** Grants a lease that nobody renews by itself. See `db.lease` for one that is renewed. */
+  /** Grants a lease that the SDK does not renew. Use `db.lease` for a lease that is renewed automatically. */
   async grant(options: GrantOptions): Promise<GrantedLease> {
     checkNames('grant', options);
     // In the operation, 0 means that the cluster chooses the id.
@@ -143,7 +144,7 @@ export class Leases {
     return loggable({ id: replyOf('leaseGrant', answer).lease, ttlMs });
   }
 
-  /** Gives the lease its full time again and returns that time. Rejects with LEASE_NOT_FOUND if it has ended. */
+  /** Restarts the lease's time to live and returns it in milliseconds. Rejects with LEASE_NOT_FOUND if it has ended. */
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
     checkNames('call', options);
     const operation: Operation = { type: 'leaseRenew', ids: [int64('a lease', lease)] };
@@ -154,14 +155,14 @@ export class Leases {
     return ttlMs;
   }
 
-  /** Ends the lease and deletes its keys in one revision. Returns their number. */
+  /** Ends the lease and deletes its keys in one revision. Returns the number of deleted keys. */
   async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
     checkNames('call', options);
     const answer = await this.#calls.write(options, { type: 'leaseRevoke', id: int64('a lease', lease) });
     return replyOf('leaseRevoke', answer).deleted;
   }
 
-  /** Returns undefined if there is no such lease. */
+  /** Returns the state and the keys of a lease; undefined if there is no such lease. */
   async get(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<LeaseDetails | undefined> {
     checkNames('call', options);
     const query = { type: 'leaseInspect', id: int64('a lease', lease) } as const;

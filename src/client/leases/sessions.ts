@@ -1,4 +1,4 @@
-/** The sessions of all clients, for operators. Each client opens and renews its own by itself. */
+/** Lists and closes the sessions of all clients, for operators. The SDK opens and renews its own session itself. */
 import type { SessionInfo } from '../../wire/client-protocol.ts';
 import { encodeOperation } from '../../wire/operation-codec.ts';
 import type { Calls } from '../requests/calls.ts';
@@ -7,13 +7,13 @@ import { loggable } from '../arguments/loggable.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { answerOf, replyOf } from '../requests/replies.ts';
 
-/** The state of a session when the question was answered. */
+/** The state of a session when the cluster answered. */
 export interface SessionState {
   readonly id: bigint;
-  /** The client that opened it, such as `token:ci`. */
+  /** The identity of the client that opened the session, such as `token:ci`. */
   readonly caller: string;
   readonly ttlMs: number;
-  /** 0: it ends unless it is renewed first. */
+  /** Time until the session expires. 0 means that it is due to expire, unless a renewal arrives first. */
   readonly remainingMs: number;
   /** Number of replies that the cluster keeps for the client. */
   readonly replyCount: number;
@@ -48,8 +48,8 @@ export class Sessions {
 
   /**
    * Ends a session and returns false if there was none. Rejects with SESSION_NOT_OWNED unless this client has the
-   * certificate, token or address that opened it. Its client opens another one with its next write, and cannot find out
-   * the outcome of writes that were under way.
+   * certificate, token or address that opened it. The session's client opens a new session with its next write, and
+   * cannot find out the outcome of writes that were in flight.
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     checkNames('call', options);

@@ -1,4 +1,4 @@
-/** `quorate/msgpack`: a codec for values, apart because few programs need it. */
+/** `quorate/msgpack`: a MessagePack codec for values. It is a separate entry point because few programs need it. */
 import { Packr } from 'msgpackr/pack';
 import { Unpackr } from 'msgpackr/unpack-no-eval';
 import { QuorateError } from '../../wire/errors.ts';
@@ -7,8 +7,9 @@ import type { Codec } from '../arguments/codec.ts';
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
 
 /**
- * Stores values as MessagePack: `db.withCodec(msgpack<Settings>())`. Unlike with `json()`, bytes, dates, bigints and sets come back
- * as they were, and so does `undefined` in an object. Maps come back as objects. The type is not checked.
+ * Stores values as MessagePack: `db.withCodec(msgpack<Settings>())`. Unlike with `json()`, bytes, dates, bigints and
+ * sets come back as they were, and so does `undefined` in an object. Maps come back as objects. The type is not
+ * checked.
  */
 export function msgpack<T>(): Codec<T> {
   const packr = new Packr(OPTIONS);

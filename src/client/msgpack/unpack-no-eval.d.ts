@@ -1,4 +1,6 @@
-/** The reader of msgpackr without the part that makes code from strings, which pages may forbid. It has no types of its own. */
+/**
+ * Types for the build of msgpackr's decoder that uses no `eval`, which web pages may forbid. It ships without types.
+ */
 declare module 'msgpackr/unpack-no-eval' {
   export { Unpackr } from 'msgpackr/unpack';
 }

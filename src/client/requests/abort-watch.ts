@@ -12,7 +12,7 @@ interface Watched {
 export class AbortWatch {
   readonly #watched = new Map<AbortSignal, Watched>();
 
-  /** Calls back when the signal aborts. The returned function prevents that. */
+  /** Calls `onAbort` when the signal aborts. The returned function unregisters the callback. */
   watch(signal: AbortSignal, onAbort: OnAbort): () => void {
     const { calls } = this.#watched.get(signal) ?? this.#begin(signal);
     calls.add(onAbort);

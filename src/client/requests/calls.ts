@@ -13,7 +13,9 @@ import { readAnswer } from './replies.ts';
 /** The smallest key. */
 const FIRST_KEY = Uint8Array.of(0);
 
-/** Time that the last requests of a lock, a lease or a closing client have, even if their caller's time is over. */
+/**
+ * The limits for cleanup requests of a lock, a lease or a closing client. They run even after the caller's deadline.
+ */
 export const FAREWELL: CallLimits = { timeoutMs: FAREWELL_MS, signal: undefined };
 
 export class Calls {
@@ -35,7 +37,7 @@ export class Calls {
     return this.#begun(options, (limits) => this.#write(operation, limits));
   }
 
-  /** Sends a read. `make` is not called if it is refused. */
+  /** Sends a read. If the client is overloaded, the read is refused without calling `make`. */
   read(options: ReadOptions, make: () => AnyQuery): Promise<Answer> {
     return this.#begun(
       options,
@@ -44,8 +46,8 @@ export class Calls {
   }
 
   /**
-   * Turns what `begin` throws into a rejection. An async function would do the same, but keep its variables in memory
-   * until the answer.
+   * Calls `begin` and turns an exception into a rejection. An async function would do the same, but would keep its
+   * variables in memory until the answer arrives.
    */
   #begun(options: CallOptions, begin: (limits: CallLimits) => Promise<Answer>): Promise<Answer> {
     try {
@@ -59,15 +61,15 @@ export class Calls {
     return this.driver.call({ kind: 'write', operation: encodeOperation(operation) }, limits);
   }
 
-  /** Returns the present revision, or one that was present at some time since the call. */
+  /** Returns the store's current revision, by a linearizable read of `key`. */
   async present(key: Uint8Array, limits: CallLimits): Promise<number> {
     const query = { type: 'get', keys: [key.length === 0 ? FIRST_KEY : key] } as const;
     return readAnswer(await this.startRead({}, query, limits).answer).revision;
   }
 
   /**
-   * The same, but below the revisions of all writes that this client begins from now on: they wait for the answer.
-   * Otherwise a program that watches "from now on" and then writes could miss its own write.
+   * Returns the store's current revision, and holds back this client's new writes until the answer arrives, so that
+   * they get later revisions. Otherwise a program that watches "from now on" and then writes could miss its own write.
    */
   async presentBeforeWrites(key: Uint8Array, limits: CallLimits): Promise<number> {
     const letGo = this.driver.holdWrites();
@@ -82,7 +84,7 @@ export class Calls {
     return this.driver.start(workOf(options, query), limits);
   }
 
-  /** Resolves when the work is done, its time is over, or the caller aborts. */
+  /** Waits until `work` settles, the timeout passes or the signal aborts. Only a failure of `work` rejects. */
   async awaited(work: Promise<unknown>, { timeoutMs, signal }: CallLimits): Promise<void> {
     if (signal?.aborted === true) return;
     const undo: (() => void)[] = [];

@@ -18,7 +18,7 @@ import { nameOfWork } from '../engine/work.ts';
 import type { Work } from '../engine/work.ts';
 import { dialled, type Platform, type SecureLine, type Socket } from './platform.ts';
 
-/** The longest time that `schedule` takes. */
+/** The longest delay that `setTimeout` accepts, in milliseconds. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const NOTHING_TO_RELEASE = (): void => {};
@@ -31,11 +31,11 @@ export interface Call {
 
 /** An open watch. */
 export interface Stream {
-  /** The caller has processed changes of this size. */
+  /** Reports that the caller has read this many bytes of changes, so that the node gets credit to send more. */
   consumed(bytes: number): void;
   /** Ends the watch. */
   close(): void;
-  /** Null once the watch has ended. */
+  /** Returns the status of the watch; null once the watch has ended. */
   status(): WatchStatus | null;
 }
 
@@ -47,16 +47,16 @@ export class Driver {
   readonly #streams = new Map<WatchId, (news: WatchNews) => void>();
   readonly #aborts = new AbortWatch();
   #flushPlanned = false;
-  /** The refusal that all calls of this turn share. */
+  /** The rejected promise that all calls refused for overload in this turn share. */
   #refusal: Promise<never> | null = null;
-  /** News of watches that were not reported yet. */
+  /** Watch notifications that have not been passed to their callbacks yet. */
   #news: WatchNews[] = [];
   #cancelTimer: () => void = () => {};
   #timerAt = Infinity;
   #closed: Promise<void> | null = null;
   #lastSocketClosed: (() => void) | null = null;
 
-  /** `line`: null without TLS. */
+  /** `line` has the TLS certificates and the access token; null connects without TLS. */
   constructor(platform: Platform, options: EngineOptions, line: SecureLine | null = null) {
     this.#platform = platform;
     this.#line = line;
@@ -76,7 +76,7 @@ export class Driver {
     return this.#platform.now();
   }
 
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed random number in [0, 1). */
   random(): number {
     return this.#platform.random();
   }
@@ -91,9 +91,9 @@ export class Driver {
   }
 
   /**
-   * Returns a rejection with OVERLOADED if the request would be refused, before it is encoded, and null if not. All
-   * refused calls of a turn share one error: a program that asks for far too much would otherwise be busy with refusals
-   * and late for its answers. Null also while monitoring reports calls: then each is submitted and refused by itself.
+   * Returns a rejection with OVERLOADED if the engine would refuse a request now, and otherwise null. All refused calls
+   * of a turn share one error, because creating one for each would slow down an overloaded program further. While
+   * tracing is on, always returns null, so that each call is submitted, refused and traced separately.
    */
   refusal({ timeoutMs }: CallLimits): Promise<never> | null {
     if (this.#engine.admits(timeoutMs, this.#platform.now()) || this.#platform.trace?.isOn() === true)
@@ -102,7 +102,7 @@ export class Driver {
     return this.#refusal;
   }
 
-  /** The same as `start`, without `cancel`. It allocates less, since half of the requests of a busy client use it. */
+  /** Sends a request and returns its answer. Unlike `start`, it offers no `cancel`, and so allocates less. */
   call(work: Work, limits: CallLimits): Promise<Answer> {
     if (limits.signal !== undefined || this.#platform.trace?.isOn() === true)
       return this.start(work, limits).answer;
@@ -143,7 +143,7 @@ export class Driver {
     return { answer, cancel };
   }
 
-  /** Calls back when the signal aborts. The returned function prevents that. */
+  /** Calls `run` when the signal aborts. The returned function unregisters the callback. */
   onAbort(signal: AbortSignal | undefined, run: (reason: unknown) => void): () => void {
     return signal === undefined ? NOTHING_TO_RELEASE : this.#aborts.watch(signal, run);
   }
@@ -157,7 +157,7 @@ export class Driver {
     };
   }
 
-  /** Opens a watch. `hear` gets all its news, and at last that it has ended. */
+  /** Opens a watch. `hear` is called with each batch of changes, each progress report, and the error that ends it. */
   watch(terms: WatchTerms, timeoutMs: number, hear: (news: WatchNews) => void): Stream {
     const id = this.#engine.watch(terms, timeoutMs, this.#platform.now());
     this.#streams.set(id, hear);
@@ -196,7 +196,7 @@ export class Driver {
     });
   }
 
-  /** The outcome of this write is known now. */
+  /** Records that `resolve` has found the outcome of this write, so the cluster may drop the write's reply. */
   resolved(session: bigint, sequence: number): void {
     this.#engine.resolved(session, sequence);
   }
@@ -218,10 +218,11 @@ export class Driver {
     for (const connection of hangUps) this.#sockets.get(connection)?.close();
     for (const dial of dials) this.#dial(dial);
     this.#wakeAt(wakeAt);
-    // Called last, since callers may start new requests here.
+    // Settle the promises after the I/O above, since callers may then start new requests.
     for (const settlement of settled) settle(settlement);
     if (news.length === 0) return;
-    // A hundred watchers take a millisecond. The next requests of callers that were just answered are sent before that.
+    // Notifying a hundred watchers takes a millisecond. If calls were just answered, defer the notifications to the
+    // next flush, so that the follow-up requests of those callers are sent first.
     const callersGoOn = settled.length > 0 || this.#news.length > 0;
     for (const each of news) this.#news.push(each);
     if (callersGoOn) this.#planFlush();
@@ -272,7 +273,9 @@ export class Driver {
     this.#flush();
   }
 
-  /** Keeps the timer if it rings early enough. One drain too many costs less than a timer for each request. */
+  /**
+   * Sets the timer for the next drain. An earlier timer is kept: a needless drain is cheaper than resetting the timer.
+   */
   #wakeAt(wakeAt: number): void {
     if (wakeAt >= this.#timerAt && wakeAt !== Infinity) return;
     this.#cancelTimer();
@@ -286,7 +289,7 @@ export class Driver {
   }
 }
 
-/** Keeps Node from reporting an unhandled rejection. Callers get it from their own promises. */
+/** Returns a rejected promise that is marked as handled, so that Node.js reports no unhandled rejection for it. */
 function rejected(refusal: QuorateError): Promise<never> {
   const promise = Promise.reject(refusal);
   promise.catch(() => {});

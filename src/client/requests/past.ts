@@ -1,4 +1,4 @@
-/** Reads at an earlier revision: how they are asked and answered. */
+/** Builds queries for reads at an earlier revision, and unpacks the answers to reads. */
 import type {
   Bytes,
   GetQuery,
@@ -10,7 +10,7 @@ import type {
 import type { Answer } from '../engine/request.ts';
 import { answerOf, foreign } from './replies.ts';
 
-/** Null for the present of the node that answers. */
+/** Wraps a read so that it runs at `revision`, with an optional filter. A null revision reads the current state. */
 export function asOf(revision: number | null, read: GetQuery | ScanQuery, filter?: RevisionFilter): Query {
   if (revision === null && filter === undefined) return read;
   return { type: 'past', revision: revision ?? PRESENT, read, filter };
@@ -29,15 +29,15 @@ export function recordsOf(answer: Answer): readonly (KvRecord | null)[] {
 /** A page of a scan. */
 export interface Page {
   readonly records: readonly KvRecord[];
-  /** Number of keys found; that of the records, if records were asked for. */
+  /** Number of keys found. It equals `records.length`, except in a query that only counts. */
   readonly count: number;
-  /** The last key of the page, after which (reverse: before which) the range continues; null at its end. */
+  /** The key after which (with `reverse`: before which) the next page begins; null on the last page. */
   readonly resume: Bytes | null;
   /** The revision that the page shows. */
   readonly revision: number;
 }
 
-/** `revision`: the one that was asked for; null for the present. */
+/** Extracts the page from the answer to a scan. `revision` is the requested revision; null for the current state. */
 export function pageOf(answer: Answer, revision: number | null): Page {
   if (answer.type === 'answer' && answer.result.type === 'scan') {
     const { records, count, more } = answer.result;

@@ -14,18 +14,18 @@ export interface Platform {
   readonly now: () => number;
   /** Runs once, after about `delayMs` (at most 2^31 - 1). The returned function cancels it. */
   readonly schedule: (delayMs: number, run: () => void) => () => void;
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed random number in [0, 1). */
   readonly random: () => number;
-  /** The default text that others see of this program when it holds a lock; may be empty. */
+  /** Returns the default text that identifies this program as the holder of a lock; may be empty. */
   readonly who: () => string;
   /** Reports calls to monitoring. Missing in browsers. */
   readonly trace?: CallTrace;
 }
 
 export interface CallTrace {
-  /** Returns false while nothing subscribes. Then calls are not reported. */
+  /** Whether any subscriber is listening. While it returns false, calls are not traced. */
   readonly isOn: () => boolean;
-  /** Calls `begin` at once, and reports when its promise was made and settled, with the error. */
+  /** Calls `begin` at once, and reports the start of the call and its result or error to the subscribers. */
   readonly run: <T>(call: TracedCall, begin: () => Promise<T>) => Promise<T>;
 }
 
@@ -41,7 +41,7 @@ export interface SecureLine {
   readonly token: string | null;
 }
 
-/** Opens a WebSocket for binary frames. Reports nothing before it returns. `line`: for URLs with `wss:`. */
+/** Opens a WebSocket for binary frames. No event fires before it returns. `line` has the credentials for `wss:`. */
 export type OpenSocket = (
   url: string,
   subprotocol: string,
@@ -50,7 +50,7 @@ export type OpenSocket = (
 ) => Socket;
 
 export interface Socket {
-  /** Sends a frame; only between `opened` and `closed`. The bytes never change. */
+  /** Sends a frame. Allowed only between `opened` and `closed`. The caller never modifies `frame` afterwards. */
   send(frame: Uint8Array): void;
   /** Closes the socket in any state, and does not wait long for the other side. */
   close(): void;
@@ -60,18 +60,18 @@ export interface SocketEvents {
   opened(): void;
   /** Some bytes have arrived, perhaps a part of a frame. Browsers cannot report this. */
   stirred(): void;
-  /** A binary frame. Its bytes never change again. */
+  /** Called with each complete binary frame. The socket must not reuse or modify `bytes` afterwards. */
   frame(bytes: Uint8Array): void;
-  /** The other side sent something that is no frame of this protocol. */
+  /** Called when the node has sent something other than a binary frame. */
   malformed(reason: string): void;
   /**
-   * Reported exactly once, also for a socket that never opened. `code`: the reason if it is more than a lost
-   * connection.
+   * Called exactly once, also for a socket that never opened. `code` classifies the cause, such as UNAUTHENTICATED; it
+   * defaults to UNAVAILABLE.
    */
   closed(reason: string, code?: ErrorCode): void;
 }
 
-/** Opens a socket. Reports an invalid address like a connection that closed, where browsers and `ws` throw. */
+/** Opens a socket. If opening throws, as it does for an invalid address, that is reported as a `closed` event. */
 export function dialled(
   platform: Platform,
   line: SecureLine | null,
@@ -88,7 +88,7 @@ export function dialled(
   }
 }
 
-/** The subprotocols to offer. */
+/** Returns the WebSocket subprotocols to offer: the client protocol, and one that carries the access token, if any. */
 export function offered(subprotocol: string, line: SecureLine | null): string[] {
   const token = line?.token ?? null;
   return token === null ? [subprotocol] : [subprotocol, `${TOKEN_SUBPROTOCOL}${token}`];
@@ -101,7 +101,10 @@ export interface Timers<Timer> {
   readonly clearTimeout: (timer: Timer) => void;
 }
 
-/** `timers`: taken when the SDK is loaded. Tests that replace the timers of a program must not stop its connections. */
+/**
+ * Builds the clock, timer and random functions of a platform. The timers are captured when the SDK is loaded, so that
+ * fake timers in a program's tests do not stall its connections.
+ */
 export function platformWith<Timer>({
   performance,
   setTimeout,
@@ -109,7 +112,7 @@ export function platformWith<Timer>({
 }: Timers<Timer>): Pick<Platform, 'now' | 'random' | 'schedule' | 'who'> {
   return {
     now: () => performance.now(),
-    // Ids of sessions are made from it, so nobody may be able to guess it.
+    // Cryptographically secure, because session ids are derived from these numbers and must not be guessable.
     random: () => (crypto.getRandomValues(new Uint32Array(1))[0] ?? 0) / 2 ** 32,
     schedule: (delayMs, run) => {
       const timer = setTimeout(run, delayMs);

@@ -42,7 +42,7 @@ export interface ReadFacts {
   readonly revision: number;
   /** The term of the node that answered. */
   readonly term: number;
-  /** The level that was used. */
+  /** The consistency level at which the read was served. */
   readonly level: ReadLevel;
   /** The greatest possible age of the state in milliseconds; 0 if linearizable, undefined if unknown. */
   readonly ageMs: number | undefined;
@@ -86,7 +86,7 @@ export function readAnswer(answer: Answer): ReadAnswer {
   throw foreign('a read');
 }
 
-/** The write was applied, but its reply is not of the expected type. */
+/** Returns the error for an answer whose type does not match the request. `type` names the request. */
 export function foreign(type: string): QuorateError {
   return new QuorateError('FRAME_INVALID', `the answer to ${type} is the answer to something else`);
 }

@@ -1,4 +1,4 @@
-/** Finds out the outcome of a write that is unknown. */
+/** Asks the cluster for the outcome of a write that failed with outcome `unknown`. */
 import type { Reply } from '../../wire/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
@@ -27,7 +27,7 @@ export type ResolvedWrite =
       readonly revision: number;
       readonly result: ResolvedResult | undefined;
     }
-  /** The write was not applied and never will be. `error`: the reason if it was refused. */
+  /** The write was not applied and never will be. `error` is the reason if the cluster refused the write. */
   | { readonly outcome: 'not-applied'; readonly error: QuorateError | undefined };
 
 export type ResolvedResult =
@@ -42,12 +42,12 @@ export interface SequenceOf {
   readonly sequence: number;
 }
 
-/** Takes the error of a failed call, or its `details.operation`. */
+/** Extracts the session and sequence number of a write from its error, or from the error's `details.operation`. */
 export function sequenceOf(operation: unknown): SequenceOf {
   const text = QuorateError.is(operation) ? operation.details.operation : operation;
   const match = typeof text === 'string' ? /^(\d{1,19})\/(\d{1,15})$/.exec(text) : null;
   if (match !== null) return { session: BigInt(match[1] ?? ''), sequence: Number(match[2]) };
-  // The cluster has already answered that it does not know.
+  // Rethrow an error that says that the session is gone: the cluster can no longer tell the outcome.
   if (QuorateError.is(operation) && isForgotten(operation)) throw operation;
   const message = 'only an error with details.operation can be resolved';
   throw new QuorateError('INVALID_ARGUMENT', message);
@@ -57,7 +57,7 @@ function isForgotten({ code }: QuorateError): boolean {
   return code === 'SESSION_EXPIRED' || code === 'SESSION_NOT_OWNED';
 }
 
-/** Afterwards the cluster may drop the reply. */
+/** Asks the cluster for the outcome of a write, and then allows the cluster to drop the write's stored reply. */
 export async function resolveWrite(
   driver: Driver,
   { session, sequence }: SequenceOf,

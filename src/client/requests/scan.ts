@@ -48,7 +48,7 @@ export async function* pagesOf({ range, terms, fetch }: ScanPlan): AsyncGenerato
         const query = pageQuery(rest, terms, left, page.revision);
         // A node that does not have this revision yet waits for it.
         next = { call: fetch(query, Math.max(minRevision, page.revision)), at: page.revision };
-        // A failure is reported when its page is due.
+        // Avoid an unhandled rejection of the prefetch. The loop throws the error when it reaches that page.
         next.call.answer.catch(() => {});
       }
       yield page;
@@ -88,7 +88,7 @@ function pageQuery(
   return asOf(atRevision, { type: 'scan', range, limit, reverse, keysOnly, countOnly: false }, filter);
 }
 
-/** Returns the rest of a range after (reverse: before) a key. The next key after `k` is `k` with a zero byte. */
+/** Returns the rest of a range after `key`, or before it with `reverse`. The successor of a key is the key plus a 0. */
 function beyond(range: KeyRange, key: Bytes, reverse: boolean): KeyRange {
   if (reverse) return { start: range.start, end: new Uint8Array(key) };
   const start = new Uint8Array(key.length + 1);

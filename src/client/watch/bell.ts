@@ -1,4 +1,4 @@
-/** Wakes all that wait for a change. They then check whether it is the one that they need. */
+/** An async condition variable: `ring` wakes all waiters, and each then checks its own condition again. */
 export class Bell {
   #waiting: (() => void)[] = [];
 
@@ -8,7 +8,7 @@ export class Bell {
     for (const wake of waiting) wake();
   }
 
-  /** Resolves with the next ring. */
+  /** Resolves at the next call of `ring`. */
   async rung(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#waiting.push(resolve);

@@ -1,4 +1,6 @@
-/** Passes items from a source to a loop that reads at its own pace. The source limits their number by credit. */
+/**
+ * An async queue from a producer to one consuming loop. It has no bound of its own: watch credit limits the producer.
+ */
 import type { QuorateError } from '../../wire/errors.ts';
 
 type End = { readonly error: QuorateError | null };
@@ -24,7 +26,7 @@ export class Feed<T> {
     this.#items[this.#items.length - 1] = item;
   }
 
-  /** The loop fails after it has read all items. */
+  /** Ends the feed with an error, which `next` throws after the remaining items were read. */
   fail(error: QuorateError): void {
     this.#end ??= { error };
     this.#wake();
@@ -37,7 +39,7 @@ export class Feed<T> {
     this.#wake();
   }
 
-  /** Returns undefined once the feed has stopped. Only one call at a time. */
+  /** Waits for the next item; returns undefined once the feed has stopped. Calls must not overlap. */
   async next(): Promise<T | undefined> {
     while (this.#items.length === 0 && this.#end === null) {
       await new Promise<void>((resolve) => {

@@ -29,12 +29,12 @@ export class Freshness {
     void this.#ask();
   }
 
-  /** Infinity until the copy was complete for the first time. */
+  /** An upper bound of the cached copy's age in milliseconds; Infinity until the copy is first complete. */
   get ageMs(): number {
     return this.#calls.driver.now() - this.#completeAt;
   }
 
-  /** The copy has this revision. */
+  /** Records that the cached copy is up to date through `revision`. */
   reached(revision: number): void {
     this.#revision = revision;
     if (this.#open === null || revision < this.#open.revision) return;
@@ -43,7 +43,7 @@ export class Freshness {
     this.#askLater();
   }
 
-  /** The copy was read again, by a linearizable read that was sent after this time. */
+  /** Records that the copy was reloaded by a linearizable read that was sent at `askedAt` or later. */
   readAnew(askedAt: number): void {
     this.#completeAt = Math.max(this.#completeAt, askedAt);
   }
@@ -60,7 +60,7 @@ export class Freshness {
       this.#open = { askedAt, revision };
       this.reached(this.#revision);
     } catch {
-      // Failures are not reported; the age grows.
+      // A failed check is only retried later. The program notices it by the growing `ageMs`.
       this.#askLater();
     }
   }

@@ -16,8 +16,8 @@ import { Watch } from './watch.ts';
 
 export interface CacheOptions extends CallOptions {
   /**
-   * How often to check that nothing is missing, in milliseconds from 100. `ageMs` stays below about twice as much while
-   * the cluster can be reached.
+   * How often to confirm that the cache is up to date, in milliseconds; at least 100. While the cluster is reachable,
+   * `ageMs` stays below about twice this value.
    *
    * @default 1_000
    */
@@ -43,9 +43,9 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #entries: Map<string, Entry<Out>> | null = null;
   /** A new copy that is not complete yet. */
   #coming = new Map<string, Entry<Out>>();
-  /** When the present copy was asked for. */
+  /** When the latest snapshot was requested, in monotonic milliseconds. */
   #askedAt = 0;
-  /** In key order; null after a change. */
+  /** The entries sorted by key. Computed on demand, and reset to null by each change. */
   #ordered: readonly Entry<Out>[] | null = null;
   #revision = 0;
   #changedAt = 0;
@@ -106,19 +106,19 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * The copy has every write that was acknowledged longer ago than this, in milliseconds. It grows while the cluster
-   * cannot be reached, and the program decides what is too old.
+   * An upper bound of the copy's age in milliseconds: the copy contains every write that was acknowledged longer ago.
+   * It grows while the cluster is unreachable; the program must decide what is too old.
    */
   get ageMs(): number {
     return this.#freshness.ageMs;
   }
 
-  /** The node that serves the watch of this cache. */
+  /** Returns the status of the watch that updates this cache, including the node that serves it. */
   status(): WatchStatus {
     return this.#watch?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
-  /** Resolves when the copy has this revision. With the revision of a write, it contains that write. */
+  /** Resolves when the copy has reached `revision`. Pass the revision of a write to wait until the cache shows it. */
   async holds(revision: number, options: CallOptions = {}): Promise<void> {
     checkNames('call', options);
     wholeNumber('revision', revision, 0);
@@ -210,7 +210,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     if (!QuorateError.is(error))
       return this.#over(new QuorateError('INTERNAL', String(error), { cause: error }));
     if (error.code === 'COMPACTED') return;
-    // The caller that waits for the first snapshot gets the error.
+    // Give up if the error is permanent or the cache was never filled; `db.cache` then rejects with the error.
     if (!error.retryable || this.#entries === null) return this.#over(error);
     await new Promise<void>((resolve) => {
       const cancel = this.#calls.driver.schedule(this.#confirmMs, resolve);

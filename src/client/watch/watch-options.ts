@@ -36,8 +36,8 @@ export interface WatchOptions {
   readonly previous?: boolean | undefined;
 
   /**
-   * Also yields batches of type `progress`, which say how far an idle watch has come: every given number of
-   * milliseconds, from 100; `true`: every 5 s.
+   * Also yields batches of type `progress`, which report the revision that an idle watch has reached. A number is their
+   * interval in milliseconds, at least 100; `true` means every 5 s.
    *
    * @default false
    */
@@ -59,8 +59,8 @@ export type WatchBatch<Out = Uint8Array> =
       readonly events: readonly WatchEvent<Out>[];
     }
   /**
-   * Some of the records at `revision`, in key order. `isLast`: the snapshot is complete, and only changes follow. There
-   * is always such a batch; it may be empty.
+   * One page of the records at `revision`, in key order. `isLast` marks the final page, after which only changes
+   * follow. There is always a final page, which may be empty.
    */
   | {
       readonly type: 'snapshot';
@@ -109,7 +109,7 @@ export function watchOptions(options: WatchOptions): CheckedWatchOptions {
     from: from === undefined ? 'now' : from === 'snapshot' ? from : wholeNumber('from', from, 1),
     filter,
     previous: flag('previous', options.previous, false),
-    // A node closes the connection if the number is larger.
+    // Capped, because a node closes the connection if it receives a larger interval.
     progressMs: Math.min(progressMs, TIMEOUT_MS_MAX),
     tellsProgress: progress !== false,
   };

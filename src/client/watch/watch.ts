@@ -43,7 +43,7 @@ interface Told<Out> {
  * If its node fails, it continues on another one, without gaps or duplicates. A slow loop delays only its own watch.
  * Leaving the loop ends it; without a loop, call `close`. When the client is closed, the loop ends without an error.
  *
- *   begins ──► runs ──► ends: left, closed, aborted, client closed; or COMPACTED, if history no longer has what it needs next
+ * The watch also ends when its signal aborts, or with COMPACTED if the history no longer has the next revision.
  */
 export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, AsyncDisposable {
   readonly #calls: Calls;
@@ -99,8 +99,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     return {
       next: () => this.#batches.next(),
       return: async () => {
-        // Must be first: a generator that has not begun ends without its `finally`, and one that waits would go on
-        // waiting.
+        // Close before `return()`: a generator that has not started skips its `finally` block, and a generator that is
+        // waiting for a batch would keep waiting.
         this.close();
         return await this.#batches.return();
       },
@@ -143,7 +143,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#hear(news, tellsProgress));
   }
 
-  /** Copies events at once, so that one that waits for the loop does not keep its whole frame in memory. */
+  /** Queues news for the loop. Events are copied at once, so that a queued event does not keep its frame in memory. */
   #hear(news: WatchNews, tellsProgress: boolean): void {
     switch (news.type) {
       case 'ended':
@@ -181,7 +181,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
           if (this.#over.signal.aborted) return;
           yield this.#snapshotBatch(page);
         }
-        // Without a timeout, since the watch has begun already.
+        // No timeout here: `timeoutMs` only limits the start of the watch, and the snapshot was already delivered.
         this.#open(plan, from, Infinity);
       }
       for (;;) {
