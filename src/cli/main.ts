@@ -7,15 +7,20 @@ import { run } from './program.ts';
 import { nobodyReads, stopPrinting } from './terminal/stopping.ts';
 import { QuorateError } from '../server/cli-exports.ts';
 
-/** The time for a reader to take all results, as in `quorate scan | less`. This is the longest delay of a timer. */
+/** How long to wait at exit for standard output to be read, as in `quorate scan | less`: the longest timer delay. */
 const RESULT_MS = 2 ** 31 - 1;
-/** The time for error messages to be written. A supervisor waits for a failed node to end, so it is short. */
+/**
+ * How long to wait at exit for standard error to be read. It is short, since a supervisor may be waiting for the exit.
+ */
 const LAST_WORDS_MS = 5_000;
-/** A socket that is still closing must not delay the end of a command. */
+/**
+ * After the command has finished, the process is forced to exit within this time, even if a socket is still closing.
+ */
 const LINGER_MS = 500;
 
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  // The reader has enough (`quorate scan | head`), or its terminal was closed. Earlier errors still set the exit code.
+  // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat it as an
+  // error.
   if (error.code === 'EPIPE' || (error.code === 'EIO' && process.stdout.isTTY)) return stopPrinting();
   const failure = new QuorateError('IO_FAILED', `standard output cannot be written: ${error.message}`, {
     outcome: 'not-applied',
@@ -25,12 +30,12 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(EXIT.failed);
 });
 
-// Nothing reads the messages, or the disk with the log file is full. The exit code still shows the failure.
+// Ignore failures to write standard error (closed pipe, full disk). The exit code still reports a failed command.
 process.stderr.on('error', () => {});
 
 outliveTerminal();
 const code = await run(process.argv.slice(2), process);
-// A command that ends because its reader is gone was not interrupted.
+// A command that stopped because its output is no longer read exits with 0, not as interrupted.
 process.exitCode = code === EXIT.interrupted && nobodyReads.aborted ? EXIT.ok : code;
 await delivered(process.stdout, RESULT_MS);
 await delivered(process.stderr, LAST_WORDS_MS);

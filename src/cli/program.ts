@@ -52,11 +52,11 @@ export function buildProgram(io: Io, ends: (code: number) => void): Command {
         'quorate demo starts a cluster on this machine to try it.',
     )
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')
-    // After a command, `-V` is an argument. Otherwise a script that stores this text would print the version instead.
+    // Program options count only before the command. Otherwise `quorate put key -V` would print the version.
     .enablePositionalOptions()
     .helpCommand('help [COMMAND]', 'help for a command')
     .addHelpText('after', PROGRAM_HELP);
-  // Must come before the commands are added, because they inherit it.
+  // Configure parsing before adding the commands, because they inherit the configuration when they are created.
   configureParsing(program, io);
   const runWithSession: RunWithSession = async (command, use) => {
     await interruptible((interrupt) => withClient(command, io, { interrupt, ends }, use));
@@ -86,7 +86,7 @@ export function buildProgram(io: Io, ends: (code: number) => void): Command {
   return program;
 }
 
-/** Lets SIGTERM and Ctrl-C end the task in an orderly way. */
+/** Runs a task with a signal that aborts on SIGTERM, SIGINT or SIGHUP, or when its output is no longer read. */
 async function interruptible(task: (interrupt: AbortSignal) => Promise<void>): Promise<void> {
   using stopping = new Stopping();
   const interrupt = new AbortController();
@@ -94,7 +94,7 @@ async function interruptible(task: (interrupt: AbortSignal) => Promise<void>): P
   try {
     await task(interrupt.signal);
   } catch (error) {
-    // If nothing reads the output, abandoned calls do not matter, but earlier failures do.
+    // If the output is no longer read, ignore the errors of calls that were aborted for that reason, but no others.
     if (nobodyReads.aborted && isGivenUp(error)) return;
     if (nobodyReads.aborted) throw error;
     // An interrupted call can fail in many ways. The user only needs to know that it was interrupted.
@@ -103,7 +103,7 @@ async function interruptible(task: (interrupt: AbortSignal) => Promise<void>): P
   }
 }
 
-/** Keeps only what `resolve` needs to look up the call. */
+/** Returns an ABORTED error that keeps the outcome of `cause`, and the operation id that `quorate resolve` needs. */
 function interrupted(cause: unknown): QuorateError {
   if (!QuorateError.is(cause))
     return new QuorateError('ABORTED', 'interrupted', { outcome: 'unknown', cause });
@@ -117,7 +117,7 @@ function isGivenUp(error: unknown): boolean {
   return !QuorateError.is(error) || error.code === 'ABORTED' || error.code === 'CLOSED';
 }
 
-/** Returns the help text of the command that was being parsed. */
+/** Returns the hint for a usage error: which `--help` to read, or that options belong after the command. */
 function helpFor(program: Command, argv: readonly string[]): string {
   const path = [program.name()];
   let { commands } = program;
@@ -127,7 +127,7 @@ function helpFor(program: Command, argv: readonly string[]): string {
     path.push(word);
     ({ commands } = command);
   }
-  // Other tools accept options before the command, as in `quorate --endpoints … get k`.
+  // Detect options before the command, as in `quorate --endpoints … get k`, which other tools accept.
   const late = path.length === 1 ? argv.find((word) => named(commands, word) !== undefined) : undefined;
   if (late !== undefined) return `options come after the command: quorate ${late} …`;
   return `${path.join(' ')} --help lists the ${commands.length === 0 ? 'options' : 'commands'}`;
@@ -137,10 +137,10 @@ function named(commands: readonly Command[], word: string): Command | undefined 
   return commands.find((command) => command.name() === word);
 }
 
-/** Searches the arguments directly, because the parser may be what failed. */
+/** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
 function wantsJson(argv: readonly string[], io: Io): boolean {
   const line = linesOf(argv);
-  // Accepts only the names of formats, because `--output` is a folder for `snapshot restore`. The last one counts.
+  // Match only format names, because `--output` names a folder in `snapshot restore`. The last flag wins.
   const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];
   return (given ?? io.env['QUORATE_OUTPUT']) === 'json';
 }

@@ -15,7 +15,7 @@ export async function checkRules(out: Output, file: string): Promise<void> {
   await out.many(['CALLER', 'MAY'], rows);
 }
 
-/** `right` has the words of a rule. Returns the exit code. */
+/** Prints whether the caller `named` has a right, given as the words of a rule. Returns the exit code. */
 export async function answerCan(
   out: Output,
   file: string | undefined,
@@ -29,7 +29,7 @@ export async function answerCan(
   if (caller === null) {
     throw new QuorateError('INVALID_ARGUMENT', `"${named}" is not a caller, such as cert:app or token:ci`);
   }
-  // A question has the form of a rule.
+  // The question is parsed as if it were a rule, since both have the same syntax.
   const asked = AccessRules.parse([caller, ...right.map(quoted)].join(' '), 'the question');
   const denial = rules.rightsOf(caller)?.refusalOf(asked.rules.flatMap(({ grants }) => grants)) ?? null;
   const lines = rules.rulesFor(caller).map(({ line }) => line);
@@ -51,7 +51,7 @@ function callerText({ caller, isPrefix }: Rule): string {
   return isPrefix ? `${caller}*` : caller;
 }
 
-/** The shell has removed the quotes of a key with spaces. */
+/** Quotes a key that contains spaces, as the rule syntax requires. The shell has removed the user's own quotes. */
 function quoted(word: string): string {
   if (!/\s/u.test(word) || word.startsWith('"')) return word;
   return word.endsWith('*') ? `${JSON.stringify(word.slice(0, -1))}*` : JSON.stringify(word);

@@ -11,14 +11,14 @@ import { textIn, write } from './files.ts';
 
 /** The CA's private key, with which more certificates can be made. It is never copied to a node or client. */
 const CA_KEY = 'ca.key';
-/** Ten years: replacing a CA takes a new file on every machine. */
+/** Lifetime of a new CA: ten years, because replacing a CA means copying a new file to every machine. */
 const CA_LIVES_MS = 10 * 365 * 24 * 60 * 60 * 1_000;
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
 export interface Authority extends Owned {
   /** All certificates in ca.crt, in PEM. There are two while a CA is being replaced. */
   readonly trusted: string;
-  /** Milliseconds since 1970. */
+  /** When the CA's certificate expires, in milliseconds since 1970. */
   readonly endsAt: number;
 }
 

@@ -20,14 +20,14 @@ export interface Subject {
   readonly use: 'authority' | 'node' | 'client';
   /** The host names and addresses under which clients and nodes connect to the owner. */
   readonly hosts: readonly string[];
-  /** By the wall clock. */
+  /** When the certificate expires, in milliseconds since 1970. */
   readonly endsAt: number;
 }
 
-/** The certificate is valid from this much earlier, because the clocks of other machines may be behind. */
+/** A new certificate's validity is backdated by this much, because the clocks of other machines may be behind. */
 const EARLIER_MS = 60 * 60 * 1_000;
 
-/** By the type of the signing key (RFC 5758, RFC 4055). */
+/** The SHA-256 signature algorithm for each type of signing key (RFC 5758, RFC 4055). */
 const SIGNATURES: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
   ec: new x509.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' }),
   rsa: new x509.AlgorithmIdentifier({ algorithm: '1.2.840.113549.1.1.11', parameters: null }),
@@ -68,9 +68,9 @@ export function issue(subject: Subject, now: number, by?: Owned): Owned {
   return { key, certificate: new X509Certificate(bytesOf(certificate)) };
 }
 
-/** Returns true for the certificate of a node. A server cannot use a client's certificate. */
+/** Whether the certificate may be used by a TLS server. True for a node's certificate, false for a client's. */
 export function isForServers({ keyUsage }: X509Certificate): boolean {
-  // The type is wrong: without the extension there is no list.
+  // Despite its declared type, `keyUsage` is undefined if the certificate has no extended key usage.
   const uses: readonly string[] | undefined = keyUsage;
   return uses === undefined || uses.includes(x509.id_kp_serverAuth);
 }
@@ -97,13 +97,13 @@ function commonName(name: string): x509.Name {
   ]);
 }
 
-/** Returns null if the certificate has no key id. */
+/** Returns the certificate's subject key identifier; null if it has none. */
 function keyIdOf({ extensions: list }: x509.TBSCertificate): OctetString | null {
   const found = list?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier);
   return found === undefined ? null : AsnConvert.parse(found.extnValue, OctetString);
 }
 
-/** The library reads only groups of hex digits, so an IPv4 address at the end of an IPv6 address becomes two of them. */
+/** Rewrites an IPv6 address such as `::ffff:1.2.3.4` as hex groups only, because the X.509 library needs that form. */
 function plainIp(host: string): string {
   return isIP(host) === 6 ? new URL(`http://[${host}]`).hostname.slice(1, -1) : host;
 }
@@ -147,7 +147,7 @@ function extension(extnID: string, value: object): x509.Extension {
   return new x509.Extension({ extnID, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }
 
-/** A verifier that does not know a critical extension refuses the certificate. */
+/** Returns an extension marked as critical: a verifier that does not know it must refuse the certificate. */
 function critical(extnID: string, value: object): x509.Extension {
   const made = extension(extnID, value);
   made.critical = true;

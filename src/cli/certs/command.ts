@@ -6,7 +6,7 @@ import { applyVariables, callFlag, filePath, wholeNumber } from '../command/flag
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './make.ts';
 
-/** Browsers refuse certificates that are valid for more than 825 days. */
+/** Most days of validity: Apple's systems refuse server certificates that are valid for longer. */
 const DAYS_MAX = 825;
 const DAYS = 730;
 

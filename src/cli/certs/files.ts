@@ -2,7 +2,7 @@
 import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
 
-/** Returns null if there is no such file. */
+/** Returns the text of a file; null if the file does not exist. */
 export async function textIn(file: string): Promise<string | null> {
   return await readFile(file, 'utf8').catch((cause: NodeJS.ErrnoException) => {
     if (cause.code === 'ENOENT') return null;
@@ -10,12 +10,12 @@ export async function textIn(file: string): Promise<string | null> {
   });
 }
 
-/** Replaces the file in one step, because a node may be reading it. Only the owner may read the new file. */
+/** Replaces a file atomically, by a rename, because a node may be reading it. Only the owner may read the new file. */
 export async function write(file: string, text: string): Promise<void> {
   const beside = `${file}.new`;
   try {
     await writeFile(beside, text, { mode: 0o600 });
-    // If the temporary file already existed, it kept its mode.
+    // `writeFile` applies `mode` only to a new file, and a temporary file may be left over from an earlier run.
     await chmod(beside, 0o600);
     await rename(beside, file);
   } catch (cause) {

@@ -15,12 +15,12 @@ import { notMade, textIn, write } from './files.ts';
 import { recordIssued } from './revoke.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
-/** For health checks and commands on the same machine. */
+/** Added to every node's certificate, so that health checks and commands on the node's own machine can connect. */
 const OWN_MACHINE = ['localhost', '127.0.0.1', '::1'];
 
 type Owner = Omit<Subject, 'endsAt'>;
 
-/** If the CA already exists, this renews the certificates. */
+/** Issues a certificate for each node and client. An existing CA is reused, so running it again renews them. */
 export async function makeCertificates(out: Output, flags: CertsFlags): Promise<void> {
   const { output } = flags;
   const owners = ownersIn(flags);
@@ -28,7 +28,7 @@ export async function makeCertificates(out: Output, flags: CertsFlags): Promise<
   await Promise.all(owners.map((owner) => refuseOtherUse(output, owner)));
   const now = Date.now();
   const authority = await authorityIn(output, now);
-  // A certificate is not valid for longer than its CA.
+  // A certificate must not outlive the CA that signed it.
   const endsAt = Math.min(now + flags.days * DAY_MS, authority.endsAt);
   const made = owners.map((owner) => ({ owner, ...issue({ ...owner, endsAt }, now, authority) }));
   await recordIssued(
@@ -106,11 +106,11 @@ function isOfNode(text: string): boolean {
 
 export interface CertsFlags {
   readonly peers?: string;
-  /** A folder. */
+  /** The folder that holds the CA and a subfolder for each node and client. */
   readonly output: string;
   readonly names: string;
   readonly clients: string;
-  /** Names, separated by commas. */
+  /** The nodes and clients whose certificates are revoked, separated by commas. */
   readonly revoke?: string;
   readonly days: number;
 }

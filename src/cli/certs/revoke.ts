@@ -1,6 +1,6 @@
 /**
- * `certs --revoke`: certificates that nodes refuse although they are still valid. `issued.txt` next to the CA has the
- * serial number of each certificate that was created there. `revoked.txt` is the list that nodes read.
+ * `certs --revoke`: makes nodes refuse certificates that have not expired yet. `issued.txt` next to the CA records the
+ * serial number of each certificate that the CA has issued. `revoked.txt` is the list that the nodes read.
  */
 import type { X509Certificate } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
@@ -23,7 +23,7 @@ export async function recordIssued(
   await write(file, `${(await textIn(file)) ?? ''}${lines.join('')}`);
 }
 
-/** Adds all certificates of these names to the list, and copies the list into the folder of each node and client. */
+/** Adds all certificates of the named nodes and clients to `revoked.txt`, and copies that file into each subfolder. */
 export async function revokeCertificates(out: Output, folder: string, revoked: string): Promise<void> {
   const names = parsed('--revoke', listOf(nameKind, 'NAME,…'), revoked);
   const issued = ((await textIn(path.join(folder, ISSUED))) ?? '').split('\n');

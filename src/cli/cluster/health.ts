@@ -38,8 +38,9 @@ function downIn(nodes: readonly NodeReport[]): readonly string[] {
 }
 
 /**
- * Nodes in containers know each other by names that may not exist on this machine. The nodes that answer forward
- * requests to the leader.
+ * Returns a message if the answering nodes have a leader that this machine cannot reach; otherwise null. This happens
+ * when nodes in containers use host names that do not resolve here. The cluster still works, because the reachable
+ * nodes forward requests to the leader.
  */
 function leaderOutOfReach(report: ClusterReport): string | null {
   const { nodes, term } = report;
@@ -57,7 +58,7 @@ function statusesOf(nodes: readonly NodeReport[]): readonly KnownStatus[] {
   return nodes.flatMap(({ status }) => (status === null ? [] : [status]));
 }
 
-/** A node that does not hear the leader cannot serve its clients. */
+/** Names the nodes that do not report `leader` as their leader and so cannot serve clients; null if all agree. */
 function disagreement(statuses: readonly KnownStatus[], leader: string): string | null {
   const others = statuses.filter((status) => status.leader !== leader);
   if (others.length === 0) return null;
@@ -67,7 +68,7 @@ function disagreement(statuses: readonly KnownStatus[], leader: string): string 
   return `${leader} leads, but ${views.join(', ')}`;
 }
 
-/** The cluster repairs this damage itself, but the disk may be failing. */
+/** Names the nodes with damaged files; null if none. The cluster repairs the files, but the disk may be failing. */
 function damageOf(statuses: readonly KnownStatus[]): string | null {
   const found = statuses.filter(({ integrity }) => integrity.damaged.length > 0);
   if (found.length === 0) return null;
@@ -75,7 +76,7 @@ function damageOf(statuses: readonly KnownStatus[]): string | null {
   return `damaged on disk and being replaced: ${where.join(', ')}`;
 }
 
-/** Two processes use the same node id, one of them with a copy of the other's data directory. */
+/** Returns the node ids that two processes are using at once, as happens when a data directory was copied. */
 function contestedIn(nodes: readonly NodeReport[]): readonly string[] {
   return [...new Set(nodes.flatMap(({ status }) => status?.contested ?? []))];
 }

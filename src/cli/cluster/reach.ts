@@ -9,7 +9,7 @@ import type { ErrorCode, ErrorDetails } from '../../server/cli-exports.ts';
 
 export interface Reach {
   readonly endpoints: string;
-  /** A folder with certificates. */
+  /** The path of a folder with TLS certificates. */
   readonly tls?: string;
   readonly accessToken?: string;
 }
@@ -19,8 +19,8 @@ export function credentials({ tls, accessToken }: Reach): Pick<ConnectOptions, '
 }
 
 /**
- * Sends an HTTP request. `fetch` is not used, because it refuses some ports that a node may have. `client` is
- * `host:port`.
+ * Sends an HTTP request to the node whose client address (`host:port`) is `client`. It does not use `fetch`, which
+ * blocks some ports that a node may listen on.
  */
 export function askAt(
   { endpoints, tls, accessToken }: Reach,
@@ -42,7 +42,7 @@ export function askAt(
   return requestSecurely(`https://${client}${path}`, { ...options, ca, cert, key }, answered).end();
 }
 
-/** Reads the error in a response. */
+/** Converts the body of an HTTP error response to a QuorateError. */
 export async function refusalOf(
   response: IncomingMessage,
   details: ErrorDetails = {},
@@ -51,7 +51,7 @@ export async function refusalOf(
   for await (const chunk of response) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
   const text = Buffer.concat(chunks).toString('utf8');
   const told = parsed(text);
-  // A request for information changes nothing, whatever its outcome.
+  // The outcome is set to `not-applied`, so that the user is not warned about a write that may have been applied.
   if (told !== null) return new QuorateError(told.code, told.message, { outcome: 'not-applied' });
   const message = `it answers HTTP ${response.statusCode}: ${text.trim()}`;
   return new QuorateError('UNAVAILABLE', message, { details });

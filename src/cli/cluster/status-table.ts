@@ -1,4 +1,4 @@
-/** Prints the nodes of a cluster as a table. Longer texts follow below it. */
+/** Prints the nodes of a cluster as a table. Below it, a line for each node that does not serve says why. */
 import { stateOf } from './status.ts';
 import type { ClusterReport, KnownStatus, NodeReport } from './status.ts';
 import { type Column, fittingColumns } from '../terminal/columns.ts';
@@ -9,7 +9,7 @@ const KIB = 1_024;
 const MIB = 1_024 * KIB;
 const GIB = 1_024 * MIB;
 
-/** Rounded down, so that it never shows more than is free. */
+/** Formats a node's free disk space, rounded down; `-` if it is unknown. */
 export function freeOf({ freeBytes }: Pick<KnownStatus, 'freeBytes'>): string {
   return freeBytes === null ? '-' : sizeOf(freeBytes);
 }
@@ -20,7 +20,7 @@ export function sizeOf(bytes: number): string {
   return `${Math.floor(bytes / GIB)} GiB`;
 }
 
-/** Values that are not in memory are listed separately. */
+/** Formats the size of a node's values in memory, followed by the size of those that are only on disk, if any. */
 function valuesOf({ values: { memoryBytes, coldBytes } }: KnownStatus): string {
   return coldBytes === 0 ? sizeOf(memoryBytes) : `${sizeOf(memoryBytes)} + ${sizeOf(coldBytes)} on disk`;
 }
@@ -64,7 +64,7 @@ export async function showStatus(out: Output, report: ClusterReport): Promise<vo
   }
 }
 
-/** Returns why the node does not serve. */
+/** Returns why a node is unreachable or not serving yet; null if it serves or gives no reason. */
 function reasonOf({ status, error }: NodeReport): string | null {
   if (status === null) return error;
   return status.phase === 'serving' || status.waitingFor === '' ? null : status.waitingFor;
@@ -93,7 +93,7 @@ function nodeForms({ id, client, status, error }: NodeReport, state: string, col
   };
 }
 
-/** A node that is starting or stopping is yellow. */
+/** Colors a node's state: the leader green, a node that is down red, a follower plain, and all others yellow. */
 export function paintedState(state: string, color: boolean): string {
   if (state === 'follower') return state;
   return paint(color, state === 'leader' ? 'green' : state === 'down' ? 'red' : 'yellow', state);

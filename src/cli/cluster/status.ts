@@ -53,7 +53,7 @@ export interface NodeReport {
   /** The node's client address; empty if it is unknown. */
   readonly client: string;
   readonly status: KnownStatus | null;
-  /** Why there is no status. */
+  /** Why the status request failed; null if it succeeded. */
   readonly error: string | null;
   /** When the request was sent and answered, in milliseconds since 1970. */
   readonly asked?: { readonly fromMs: number; readonly untilMs: number };
@@ -67,11 +67,11 @@ export interface ClusterReport {
 
 /** The result of asking one address. */
 interface Answer extends Omit<NodeReport, 'id'> {
-  /** An error that asking again would not change. */
+  /** Set if the request failed for a permanent TLS reason, such as an untrusted certificate. */
   readonly refusal?: QuorateError | null;
 }
 
-/** The error for an address that accepts a connection or packets, but does not answer. */
+/** The error text for a node that does not answer before the timeout. */
 export const NO_ANSWER = 'no answer in time';
 
 const BODY_BYTES_MAX = 1024 * 1024;
@@ -90,7 +90,7 @@ export async function askNode(reach: Reach, client: string, timeoutMs: number): 
   }
 }
 
-/** Rejects with the error that the node returns. */
+/** Sends an HTTP request to a node and returns the response body. Rejects with the node's error unless it is a 200. */
 export async function bodyOf(
   reach: Reach,
   client: string,
@@ -119,7 +119,10 @@ function reasonOf(error: unknown): string {
   return 'code' in error && typeof error.code === 'string' ? error.code : error.message;
 }
 
-/** Asks the given endpoints, then the members that their answers name. `homes` maps known addresses to node ids. */
+/**
+ * Requests the status from the given endpoints, and then from all members that they list. `homes` maps client addresses
+ * to node ids, for naming nodes that do not answer.
+ */
 export async function askCluster(
   reach: Reach,
   timeoutMs: number,
@@ -137,8 +140,8 @@ export async function askCluster(
 }
 
 /**
- * Combines the answers into a report about the members. If all members answer, a silent endpoint is ignored: it was
- * only an additional address.
+ * Combines the answers into a report with one entry for each node. An address that did not answer is reported only if a
+ * member is missing; otherwise it was just a second address of a node. Throws if no node answered.
  */
 export function reportOf(answers: readonly Answer[], homes: ReadonlyMap<string, string>): ClusterReport {
   const up = distinct(answers);
@@ -168,7 +171,7 @@ export function membersIn({ nodes, leader }: Pick<ClusterReport, 'nodes' | 'lead
 /** Returns the voters. A learner, or a member that is being removed, does not count for a majority. */
 export function votersIn(report: ClusterReport): readonly NodeReport[] {
   const members = membersIn(report);
-  // No node answers, so voters and learners cannot be told apart.
+  // No node has reported a membership, so treat every node as a voter.
   if (members.length === 0) return report.nodes;
   const voters = new Set(members.flatMap(({ id, role }) => (role === 'voter' ? [id] : [])));
   return report.nodes.filter(({ id }) => voters.has(id));
@@ -185,7 +188,7 @@ export function stateOf(report: ClusterReport, { id, status }: NodeReport): stri
   return status.phase === 'serving' ? status.role : status.phase;
 }
 
-/** A node that was asked at two addresses is listed once. */
+/** Returns the nodes that answered. A node that answered at two addresses is listed once. */
 function distinct(answers: readonly Answer[]): readonly NodeReport[] {
   const nodes = new Map<string, NodeReport>();
   for (const { status, ...answer } of answers) {
@@ -197,8 +200,8 @@ function distinct(answers: readonly Answer[]): readonly NodeReport[] {
 }
 
 /**
- * Returns the members that did not answer. Only nodes that are connected to a member know its address, so it is often
- * unknown.
+ * Returns a report for each member that did not answer. Its client address is often unknown, because only nodes that
+ * are connected to the member know it.
  */
 function missing(
   up: readonly NodeReport[],
@@ -215,7 +218,7 @@ function missing(
   const others = silent.filter(({ client }) => !known.has(client));
   return ids.map((id) => {
     const home = silent.find(({ client }) => known.get(client) === id);
-    // If one member is missing and one address is silent, they belong together.
+    // If exactly one member is missing and exactly one unknown address is silent, assume that it is the member's.
     const found = home ?? (ids.length === 1 && others.length === 1 ? others[0] : undefined);
     if (found !== undefined) return { id, client: found.client, status: null, error: found.error };
     const tried = others.map(({ client, error }) => `${client} ${error}`).join(', ');

@@ -10,7 +10,7 @@ export function callerFlag(what: string): Option {
   return callFlag('--caller <NAME>', `${what}: cert:NAME, token:NAME or address:IP`);
 }
 
-/** Fails unless exactly one of the two is given. */
+/** Returns either the single item `one` or the `--caller` name. Reports a usage error unless exactly one is given. */
 export function oneOrAll<T>(
   command: Command,
   one: T | undefined,

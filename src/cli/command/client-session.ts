@@ -81,7 +81,7 @@ export async function withClient(
 ): Promise<void> {
   const { reach, timeoutMs, out } = readClientFlags(command, io);
   const { connect } = await import('../../client/index.ts');
-  // The connection is made with the first call, so one timeout covers both.
+  // With `lazy`, the first call connects, so a single timeout covers connecting and that call.
   const db = await connect(reach.endpoints, { ...credentials(reach), timeoutMs, lazy: true });
   const stdin = async (): Promise<Uint8Array> => {
     // Check that the cluster answers before the user types a value.
@@ -102,7 +102,7 @@ export async function withClient(
   }
 }
 
-/** Longer than most programs take to write their output. */
+/** After this time without the end of standard input, a notice is printed. Most piped programs finish sooner. */
 const SILENT_MS = 2_000;
 
 async function valueFrom({ stdin, stderr }: Io, signal: AbortSignal): Promise<Uint8Array> {
@@ -113,7 +113,7 @@ async function valueFrom({ stdin, stderr }: Io, signal: AbortSignal): Promise<Ui
   const say = (line: string): void => void stderr.write(`${line}\n`);
   const hasTerminal = stdin.isTTY === true;
   if (hasTerminal) say('reading the value from the terminal; end with Ctrl-D');
-  // If a parent process leaves the pipe open, this command waits for input. The notice says so.
+  // A parent process may leave the pipe open, and this command would seem to hang. Say what it is waiting for.
   const notice = setTimeout(() => {
     if (!hasTerminal) say('reading standard input, which has not ended yet');
   }, SILENT_MS);

@@ -10,7 +10,7 @@ import { QuorateError } from '../../server/cli-exports.ts';
 const variables = new WeakMap<Option, string>();
 const overruled = new WeakMap<Option, (flags: Readonly<Record<string, unknown>>) => boolean>();
 
-/** `named` is the variable, if its name does not follow from the flag. */
+/** Defines a flag with an environment variable. `named` overrides the variable name that is derived from the flag. */
 export function flag(
   flags: string,
   about: string,
@@ -25,7 +25,7 @@ export function flag(
   return option;
 }
 
-/** Ignores the option's variable if the command line has a flag that conflicts with it. */
+/** Makes `applyVariables` ignore the option's variable when `typed` returns true for the command line's flags. */
 export function unless(option: Option, typed: (flags: Readonly<Record<string, unknown>>) => boolean): Option {
   overruled.set(option, typed);
   return option;
@@ -38,7 +38,7 @@ export function callFlag(flags: string, about: string, parse?: (text: string) =>
   return option;
 }
 
-/** Fills in options from the environment that the command line does not set. */
+/** Sets each option that the command line does not set from its environment variable. */
 export function applyVariables(command: Command, env: Readonly<Record<string, string | undefined>>): void {
   const typed = { ...command.opts() };
   for (const option of command.options) {
@@ -86,13 +86,13 @@ export function oneOf<T extends string>(...words: readonly T[]): (text: string) 
   };
 }
 
-/** An empty path usually means that a variable in a script was not set. It would stand for the working directory. */
+/** Refuses an empty path. It usually comes from an unset variable in a script, and would mean the working directory. */
 export function filePath(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('it must be a path, not empty.');
 }
 
-/** What to do if the bytes are not text. */
+/** For each kind of argument, the hint that is shown when the argument is not valid UTF-8. */
 const ANY_BYTES = {
   key: 'txn takes any bytes: {"b64": "…"} in the place of a key',
   prefix: 'txn takes any bytes: {"prefix": {"b64": "…"}}',

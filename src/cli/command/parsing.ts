@@ -7,14 +7,14 @@ import type { Io } from '../terminal/io.ts';
 const HELP_WIDTH = 100;
 const HELP_WIDTH_MAX = 110;
 
-/** Call this before commands are added, because they inherit the configuration. */
+/** Makes Commander throw instead of exiting, and write to `io`. Call it before adding commands, which inherit this. */
 export function configureParsing(program: Command, io: Io): void {
   program
     .exitOverride()
     .showHelpAfterError(false)
     .configureOutput({
       writeOut: (text) => void io.stdout.write(text),
-      // The caller prints errors once, in the common form.
+      // Suppress Commander's error lines: the caller prints the thrown error in the format of all other errors.
       writeErr: (text) => {
         if (!text.startsWith('error:')) io.stderr.write(text);
       },
@@ -36,7 +36,7 @@ export function helpAsFlag(program: Command, words: readonly string[]): readonly
   return [...path, '--help'];
 }
 
-/** Converts Commander's error. `help` says where to read more. */
+/** Converts a Commander error to INVALID_ARGUMENT. `help` is appended to the hint and says where to read more. */
 export function usageError(error: CommanderError, help: string): QuorateError {
   if (error.code === 'commander.help') {
     return new QuorateError('INVALID_ARGUMENT', 'no command was given', { cause: error });
@@ -49,7 +49,7 @@ export function usageError(error: CommanderError, help: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', inOurWords(sentence), { cause: error, details: { hint } });
 }
 
-/** Uses the same form as for variables: `QUORATE_TIMEOUT is "5": it is a time like 3s or 500ms`. */
+/** Rewrites Commander's message for an invalid value to the form `--timeout is "5": it must be a time like 3s`. */
 function inOurWords(sentence: string): string {
   return sentence
     .replace(/^option '.*?(--[\w-]+).*?' argument '(.*)' is invalid\. /su, '$1 is "$2": ')
@@ -57,7 +57,7 @@ function inOurWords(sentence: string): string {
     .replace(/\.$/u, '');
 }
 
-/** Parses a flag with the rules of a node setting. */
+/** Parses a flag's value with the parser of a node setting. Throws INVALID_ARGUMENT with the name of the flag. */
 export function parsed<T>(flag: string, kind: Kind<T>, text: string): T {
   const result = kind.parse(text);
   if (result.ok) return result.value;

@@ -1,4 +1,4 @@
-/** What a command for data receives: a connection, an output, and standard input. */
+/** The context in which a command that reads or writes data runs: a connection, an output, and standard input. */
 import type { Command } from 'commander';
 import type { Db } from '../../client/index.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
@@ -16,5 +16,5 @@ export interface KeySession {
   readonly ends: (code: ExitCode) => void;
 }
 
-/** Connects for one command and closes the connection afterwards. */
+/** Runs `use` with a connection for one command. The command line opens a new one; the demo's shell shares its own. */
 export type RunWithSession = (command: Command, use: (session: KeySession) => Promise<void>) => Promise<void>;

@@ -16,7 +16,7 @@ import type { Death } from './node-process.ts';
 import type { NodePlan } from './ports.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
-/** Longer than a node needs to hand over its leadership and close. After that it is killed. */
+/** A node that has not stopped within this time is killed. It is enough to transfer leadership and shut down. */
 const STOP_TIMEOUT_MS = 10_000;
 
 interface DemoClusterParts {
@@ -112,8 +112,8 @@ const MALLOC = [
 ].join(':');
 
 /**
- * Passes variables such as limits, timing and log level to all nodes, except those that would give them the same id or
- * address. The nodes share the memory of this machine.
+ * Returns the environment for the demo's nodes: that of this process, without the variables that would give all nodes
+ * the same id or address. By default, each node gets an equal share of this machine's memory, and drills are allowed.
  */
 function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessEnv {
   const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, ...rest } = env;

@@ -52,7 +52,9 @@ export async function demo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   }
 }
 
-/** Returns the number that was asked for, or the one with which the folder was created. It cannot change afterwards. */
+/**
+ * Returns the number of nodes to start. An existing data folder fixes the number; a different `--nodes` is an error.
+ */
 async function nodeCount({ data, nodes }: DemoFlags): Promise<number> {
   const founded = data === undefined ? null : await foundedNodes(data);
   if (founded === null) return nodes ?? NODES;
@@ -80,7 +82,7 @@ async function runShell(shell: Shell, { cluster, folder, io, stopping, format }:
       shell.close();
       return EXIT.ok;
     }
-    // The demo was started in the background without any input, so it keeps running.
+    // Standard input was empty, as when the demo is started in the background, so keep the cluster running.
     if (end.commands === 0 && io.stdin.isTTY !== true) {
       io.stderr.write('no commands on standard input: running until SIGTERM\n');
       return await runUntilAsked(cluster, folder, io, stopping);
@@ -111,7 +113,7 @@ async function runUntilAsked(
   return EXIT.ok;
 }
 
-/** Every node serves the dashboard, and it shows the whole cluster. */
+/** Returns the dashboard URL of the first node. Any node would do, since each shows the whole cluster. */
 function dashboardOf({ endpoints }: DemoCluster): string {
   return `http://${endpoints[0]}/`;
 }
@@ -136,7 +138,7 @@ function banner(cluster: DemoCluster, folder: DemoFolder, color: boolean): strin
 }
 
 function obituary(node: NodeProcess, { code, signal }: Death): string {
-  // The node ended because it was removed from the cluster.
+  // A node exits with this code when it has been removed from the cluster.
   if (code === EXIT.conflict) return `${node.id} is no longer a member and has stopped`;
   const how = signal ?? `exit code ${code}`;
   return `${node.id} has stopped (${how}); its log is ${node.logFile}; restart ${node.id} starts it again`;

@@ -13,7 +13,7 @@ export interface DemoFolder {
   readonly temporary: boolean;
 }
 
-/** Marks a folder as one of a demo, and stores the number of nodes that the cluster was created with. */
+/** The file that marks a demo's data folder. It stores the number of nodes that the cluster was created with. */
 const MARKER = 'demo.json';
 const markerSchema = v.object({ nodes: v.pipe(v.number(), v.integer(), v.minValue(1)) });
 
@@ -37,7 +37,7 @@ export async function openFolder(kept: string | undefined, nodes: number): Promi
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await writeFile(path.join(folder, MARKER), `${JSON.stringify({ nodes })}\n`);
   } catch (cause) {
-    // On a full disk creating the folder can succeed and writing into it fail.
+    // Remove a temporary folder again: on a full disk, creating it can succeed while writing into it fails.
     if (kept === undefined) await rm(folder, { recursive: true, force: true });
     throw unusable(folder, cause instanceof Error ? cause.message : String(cause), cause);
   }
@@ -62,7 +62,7 @@ export function removeNow(folder: DemoFolder): void {
   try {
     rmSync(folder.path, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
   } catch {
-    // The system cleans up its temporary folder itself.
+    // Ignore the failure: the operating system eventually cleans up its temporary folder.
   }
 }
 

@@ -1,4 +1,4 @@
-/** One node of a demo: a real `quorate start` process, which ends when the demo ends, even if that is killed. */
+/** One node of a demo: a real `quorate start` process. It exits with the demo process, even if the demo is killed. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
@@ -21,7 +21,7 @@ export interface Death {
 
 interface Life {
   readonly child: ChildProcess;
-  /** Resolves when the node serves. Rejects if it ends before. */
+  /** Resolves when the node serves clients. Rejects if the process exits before that. */
   readonly ready: Promise<void>;
   readonly end: Promise<Death>;
   /** True if the demo ended the node itself. */
@@ -95,7 +95,7 @@ export class NodeProcess {
       readyLine(child.stdout),
       end.then((death) => Promise.reject(lastError(this.id, this.logFile, logBefore, death))),
     ]);
-    // Callers of `start` handle this error. If a node ends later, `died` reports it.
+    // Avoid an unhandled rejection: `start` passes this error on, and a later exit is reported through `died`.
     ready.catch(() => {});
     return { child, ready, end, wanted: false };
   }
@@ -110,7 +110,7 @@ export class NodeProcess {
     await this.#end('SIGTERM');
   }
 
-  /** Sends SIGKILL without waiting, for when this process exits. */
+  /** Sends SIGKILL without waiting for the node to exit. Used while the demo process itself is exiting. */
   killNow(): void {
     this.#life?.child.kill('SIGKILL');
   }
@@ -133,7 +133,7 @@ function readyLine(stdout: Readable | null): Promise<void> {
   });
 }
 
-/** Returns the last error that the node logged since it was started. It says more than the exit code. */
+/** Returns the last error in the node's log after byte offset `from`, or else an error that names the exit code. */
 function lastError(id: string, logFile: string, from: number, { code, signal }: Death): QuorateError {
   const lines = readFileSync(logFile).subarray(from).toString('utf8').trimEnd().split('\n');
   const at = lines.findLastIndex((line) => line.startsWith('error['));

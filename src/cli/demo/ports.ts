@@ -33,7 +33,7 @@ export function planNodes(count: number, port: number): readonly NodePlan[] {
   }));
 }
 
-/** Checks all ports before any node starts, because a part of the cluster would be useless. */
+/** Throws ADDRESS_IN_USE if a planned port is taken. It runs before any node starts, to avoid a partial cluster. */
 export async function assertPortsFree(
   plans: readonly NodePlan[],
   isFree: PortTest = portIsFree,
@@ -65,7 +65,7 @@ async function taken(
   });
 }
 
-/** Looks for the next multiple of 100 from which all ports are free. Returns null if there is none nearby. */
+/** Looks for a base port at which all ports are free, in steps of 100 from the planned one; null after 100 steps. */
 async function freeBase(plans: readonly NodePlan[], isFree: PortTest): Promise<number | null> {
   const base = plans[0]?.clientPort ?? 0;
   for (let candidate = base + 100; candidate <= base + 10_000; candidate += 100) {
@@ -82,7 +82,7 @@ async function allFree(plans: readonly NodePlan[], isFree: PortTest): Promise<bo
   return true;
 }
 
-/** The port also counts as used if another program listens on all addresses. */
+/** Whether this process can listen on the port at 127.0.0.1. False also if another program listens on all addresses. */
 export function portIsFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

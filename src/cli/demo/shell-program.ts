@@ -35,7 +35,7 @@ export const SHELL_COMMANDS: readonly string[] =
     ' ',
   );
 
-/** How long `restart` waits until a node serves: while too few nodes are running for a majority, and at most. */
+/** How long `restart` waits for a node to serve: `withoutMajorityMs` if too few nodes are running, else `mostMs`. */
 const RESTART_WAIT = { withoutMajorityMs: 5_000, mostMs: 60_000 };
 
 export function shellProgram(context: ShellContext): Command {
@@ -46,7 +46,7 @@ export function shellProgram(context: ShellContext): Command {
   const run: RunWithSession = async (command, use) => {
     const out = outputOf(command, context);
     const stdin = (): Promise<never> => Promise.reject(missingInput(command.name()));
-    // Ctrl-C ends the whole demo here, so a command cannot be interrupted.
+    // In the shell, Ctrl-C ends the whole demo, so single commands get no interrupt signal.
     await use({ db: context.db, out, stdin, say: context.say, interrupt: null, ends: () => {} });
   };
   addKeyCommands(program, run).forEach(addOutputFlag);
@@ -57,7 +57,7 @@ export function shellProgram(context: ShellContext): Command {
   addKill(program, context);
   addRestart(program, context);
   program.command('exit').alias('quit').summary('stop the cluster and leave').action(context.leave);
-  // Only now, so that the commands keep their own help options.
+  // Disable the shell's own `--help` last, because commands that are added afterwards would inherit the setting.
   return program.helpOption(false);
 }
 

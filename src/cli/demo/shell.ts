@@ -37,15 +37,15 @@ export class Shell {
   }
 
   /**
-   * Runs until the input ends or the user leaves. `interrupt` is called when Ctrl-C is meant to end the demo, not to
-   * clear a line.
+   * Runs commands until the input ends or the user exits. `interrupt` is called for a Ctrl-C on an empty line or during
+   * a command, which ends the demo.
    */
   async run(context: Omit<ShellContext, 'say' | 'leave' | 'io'>, interrupt: () => void): Promise<ShellEnd> {
     const say = (line: string): void => this.say(line);
     const leave = (): void => this.close();
     const lines = this.#open(context.cluster, interrupt);
     this.#prompt();
-    // There must be no `await` between opening the input and this loop: lines that arrive before it starts are lost.
+    // Do not `await` between opening the input and this loop: lines that arrive before the loop starts are lost.
     for await (const line of lines) {
       if (this.#left) break;
       this.#busy = true;
@@ -59,7 +59,7 @@ export class Shell {
     return { code: this.#code, commands: this.#commands };
   }
 
-  /** The prompt is not data, so it goes to standard error. */
+  /** Opens the line reader. The prompt goes to standard error, so that standard output has only results. */
   #open(cluster: DemoCluster, interrupt: () => void): Interface {
     const lines = createInterface({
       input: this.#io.stdin,
@@ -82,7 +82,7 @@ export class Shell {
   async #execute(line: string, context: ShellContext): Promise<void> {
     try {
       const typed = splitWords(line);
-      // The examples in the help begin with `quorate`.
+      // Accept a leading `quorate`, so that the examples in the help can be pasted.
       const words = typed[0] === 'quorate' ? typed.slice(1) : typed;
       if (words.length === 0) return;
       this.#commands += 1;
@@ -95,7 +95,7 @@ export class Shell {
   }
 
   #fail(thrown: unknown): void {
-    // The demo is ending and closes the connection, so the command's error means nothing.
+    // Do not report errors once the shell is closed: they only result from the demo closing its connection.
     if (this.#left) return;
     const error =
       thrown instanceof CommanderError
@@ -123,7 +123,7 @@ export class Shell {
   }
 }
 
-/** In a demo the user has stopped the nodes, so the advice is how to start them again. */
+/** Replaces the hint of availability errors: in a demo they mean that the user has stopped nodes. */
 function advisedInDemo(error: QuorateError): QuorateError {
   if (error.code !== 'UNAVAILABLE' && error.code !== 'NO_QUORUM') return error;
   return withHint(error, 'restart NODE starts a stopped node');

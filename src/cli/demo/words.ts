@@ -17,7 +17,7 @@ export function splitWords(line: string): readonly string[] {
   });
 }
 
-/** Returns null if a quote is open at the end. */
+/** Splits text into words by shell rules. Returns null if a quote is not closed. */
 function wordsIn(text: string): readonly string[] | null {
   try {
     return split(text);
@@ -26,7 +26,7 @@ function wordsIn(text: string): readonly string[] | null {
   }
 }
 
-/** A comment begins with the first `#` that begins a word outside of quotes. */
+/** Removes a trailing comment, which starts at the first `#` at the beginning of a word outside quotes. */
 function withoutComment(line: string): string {
   const starts = [...line.matchAll(/(?<=^|(?<!\\)\s)#/gu)].map(({ index }) => line.slice(0, index));
   return starts.find((before) => wordsIn(before) !== null) ?? line;

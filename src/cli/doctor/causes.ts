@@ -1,6 +1,6 @@
 /**
  * All problems that `quorate doctor` can find, the worst first. docs/doctor.md is generated from this table. The names
- * do not change.
+ * of the causes must stay stable, because scripts read them.
  */
 
 /** `critical`: clients are affected now. `warning`: an operator has to act. `note`: nothing has to be done. */
@@ -114,7 +114,7 @@ export interface Finding {
   readonly cause: Cause;
   /** The affected nodes. */
   readonly nodes: readonly string[];
-  /** One sentence, with the measured values. */
+  /** One sentence that describes the problem, with the measured values. */
   readonly what: string;
   /** A command to copy. If it must run on a certain machine, a comment after `#` says which. */
   readonly command: string;

@@ -1,4 +1,6 @@
-/** Certificates of nodes that have expired or soon will. Without a valid one a node neither serves nor starts. */
+/**
+ * Finds node certificates that have expired or soon will. Without a valid certificate, a node cannot serve or start.
+ */
 import type { Finding } from './causes.ts';
 import { renewLine } from './commands.ts';
 import { duration } from './figures.ts';

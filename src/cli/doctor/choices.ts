@@ -1,4 +1,4 @@
-/** Problems with the operator's choices: versions, settings, machines, access and backups. */
+/** Finds problems in how the cluster is operated: versions, settings, placement on machines, access and backups. */
 import { isLoopback } from '../../server/config/resolve.ts';
 import type { Finding } from './causes.ts';
 import { DEMO, onMachine } from './commands.ts';
@@ -36,7 +36,7 @@ export function accessRules({ present }: Patient): readonly Finding[] {
       { cause: 'rules-refused', nodes: [id], what, command: onMachine(id, 'quorate access check FILE') },
     ];
   });
-  // A node that keeps old rules has been named already.
+  // Leave out nodes with an invalid rules file: they are already reported as `rules-refused`.
   const sound = present.filter(({ facts }) => (facts.accessRules?.fault ?? null) === null);
   const by = byValue(sound, ({ facts }) => facts.accessRules?.digest ?? 'none');
   if (by.size < 2) return refused;
@@ -46,17 +46,20 @@ export function accessRules({ present }: Patient): readonly Finding[] {
   return [...refused, { cause: 'rules-differ', nodes: fewest, what, command }];
 }
 
-/** Compares the addresses of the members, which may not reveal that two of them are on the same machine. */
+/**
+ * Finds so many voters on one host that its failure would stop the cluster. Hosts are compared by peer address, so a
+ * machine with two addresses is not recognized.
+ */
 export function machines({ present, size }: Patient): readonly Finding[] {
   const members = present[0]?.facts.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
   const [host = '', nodes = []] = [...by].toSorted(([, a], [, b]) => b.length - a.length)[0] ?? [];
-  // In a cluster of two, every machine is needed anyway.
+  // Skip clusters of one or two nodes, which need every machine anyway, and those that survive the loss of any host.
   if (size < 3 || size - nodes.length > Math.floor(size / 2)) return [];
   const command = 'quorate start --help';
   if (isLoopback(host)) {
-    // In a demo this is intended.
+    // A demo runs all nodes on one machine on purpose.
     if (present[0]?.facts.cluster === DEMO) return [];
     const what = 'all nodes run on this machine, which is good only for tests: start each on its own machine';
     return [{ cause: 'on-loopback', nodes: [], what, command }];
@@ -73,7 +76,7 @@ export function exposure({ present }: Patient): readonly Finding[] {
   return [{ cause: 'open-to-all', nodes: open.map(({ id }) => id), what, command: 'quorate start --help' }];
 }
 
-/** Without any backup on record, the shortest uptime counts. */
+/** Reports an overdue backup. For a node with no backup on record, its uptime counts as the age of the backup. */
 export function backups({ present, absent }: Patient): readonly Finding[] {
   const ages = present.map(({ facts }) => facts.backupMsAgo ?? facts.uptimeMs);
   const ageMs = Math.min(...ages);

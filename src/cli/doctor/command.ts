@@ -5,7 +5,7 @@ import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
 
-/** A running node answers at once, and a silent one must not delay the report. */
+/** Longest wait for one node's status. A running node answers at once, and a hung node must not delay the report. */
 const NODE_TIMEOUT_MS = 2_000;
 
 export function addDoctor(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {

@@ -1,11 +1,13 @@
-/** Commands for people to copy. What the cluster does not know, such as a data directory, is written in capitals. */
+/**
+ * Builds the commands that findings recommend. Unknown parts, such as the data directory, are capitalized placeholders.
+ */
 import type { Patient } from './patient.ts';
 
 export const DATA = 'DIR';
 /** The name of the cluster that `quorate demo` starts. */
 export const DEMO = 'demo';
 
-/** Starts a node with the same flags as the others. */
+/** Returns the command that starts node `id` with the same flags as the other nodes. */
 export function startLine({ present, absent }: Patient, id: string): string {
   const [first] = present;
   if (first === undefined) return `quorate start --id ${id} --data ${DATA}`;
@@ -25,10 +27,10 @@ export function onMachine(id: string, line: string): string {
   return `${line}   # on the machine of ${id}`;
 }
 
-/** Deletes all history up to now, so that deleted keys no longer take disk space. */
+/** The command that discards all history, so that deleted keys no longer take disk space. */
 export const COMPACT_LINE = 'quorate compact';
 
-/** Checks whether `from` reaches the peer port of `to`. */
+/** Returns a command that tests whether node `from` can reach the peer port of node `to`. */
 export function reachLine({ present }: Patient, from: string, to: string): string {
   const member = present.flatMap(({ facts }) => facts.members).find(({ id }) => id === to);
   const { host = to, port = '7401' } =
@@ -36,7 +38,7 @@ export function reachLine({ present }: Patient, from: string, to: string): strin
   return onMachine(from, `nc -vz ${host} ${port}`);
 }
 
-/** Renews all certificates. Nodes read the new ones without a restart. */
+/** Returns the command that renews all certificates. Nodes load the new certificates without a restart. */
 export function renewLine({ present }: Patient): string {
   const members = present[0]?.facts.members ?? [];
   const peers = members.map(({ id, peer }) => `${id}=${peer}`).join(',');

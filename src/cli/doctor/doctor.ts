@@ -45,7 +45,7 @@ export interface Diagnosis {
   readonly findings: readonly Finding[];
 }
 
-/** Enough for all nodes to have run for `settledMs`. */
+/** Most examinations in one run. At one a second, this outlasts `settledMs` for nodes that have just started. */
 const LOOKS_MAX = 12;
 
 /**
@@ -93,7 +93,7 @@ export async function showDiagnosis(out: Output, { report, findings }: Diagnosis
   const lines = findings.flatMap(({ cause, what, command }, place) => {
     const { level } = CAUSES[cause];
     const line = `${paint(out.color, COLORS[level], level.padEnd(8))}  ${what}`;
-    // If two problems have the same command, it is printed once, below the second.
+    // Consecutive findings with the same command print it only once, below the last of them.
     if (findings[place + 1]?.command === command) return [line];
     return [line, `          ${paint(out.color, 'bold', command)}`];
   });

@@ -1,4 +1,4 @@
-/** Disks, processors, memory and clocks of the nodes. */
+/** Finds problems with the disks, processors, memory and clocks of the nodes. */
 import { freeOf, isShort, sizeOf } from '../cluster/status-table.ts';
 import type { Finding } from './causes.ts';
 import { COMPACT_LINE, DATA, onMachine } from './commands.ts';
@@ -31,12 +31,12 @@ function slowLoop(node: Present): readonly Finding[] {
 }
 
 /**
- * On a busy machine a sync is delayed three times: by the thread that syncs, by the kernel's thread, and by our event
- * loop.
+ * How many scheduling delays a sync's measured time includes on a busy machine: one each for the thread that syncs, the
+ * kernel's thread, and the node's event loop.
  */
 const LATE_FOR_A_SYNC = 3;
 
-/** Returns the part of the sync time that the disk causes, or 0 if there are too few samples. */
+/** Returns a node's median sync time in milliseconds, minus scheduling delays; 0 if there are too few samples. */
 function syncMsOf(node: Present): number {
   const syncs = node.facts.recent?.syncs;
   if (syncs === undefined || syncs.count < threshold('samplesMin')) return 0;
@@ -68,7 +68,7 @@ function isRefusing({ present }: Patient): boolean {
   return present.some(({ facts }) => facts.role === 'leader' && facts.refusesGrowth);
 }
 
-/** Keys stay in memory, however much space the disk has. */
+/** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
 export function memory(patient: Patient): readonly Finding[] {
   const short = patient.present.filter(({ id, facts }) => facts.shortOfMemory.includes(id));
   const listed = short.map(({ id, facts }) => `${id} (${heapOf(facts)})`).join(', ');
@@ -108,7 +108,7 @@ function damage({ present }: Patient): readonly Finding[] {
   });
 }
 
-/** Compares with the median of the nodes, because the clock of this machine may be wrong too. */
+/** Finds nodes whose wall clock differs from the median of all nodes. This machine's clock may be wrong, too. */
 export function clocks({ present }: Patient): readonly Finding[] {
   const told = present.flatMap(({ id, clock, facts }) => (clock === null ? [] : [{ id, ...clock, facts }]));
   const middle = told.toSorted((a, b) => a.aheadMs - b.aheadMs)[Math.floor(told.length / 2)];

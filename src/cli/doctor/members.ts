@@ -1,4 +1,4 @@
-/** Members that are missing or do not work, and what that means for the majority. */
+/** Finds members that are missing or not working, and reports what that means for the quorum. */
 import { NO_ANSWER } from '../cluster/status.ts';
 import type { Finding } from './causes.ts';
 import { DATA, onMachine, reachLine, renewLine, startLine } from './commands.ts';
@@ -36,7 +36,7 @@ export function quorum(patient: Patient): readonly Finding[] {
   ];
 }
 
-/** Returns the command that the node's own entry recommends. */
+/** Returns the command of the finding about node `id`, or `quorate status` if there is no such finding. */
 function remedyFor(patient: Patient, id: string | undefined): string {
   const own = [...missing(patient), ...unfit(patient)].find(({ nodes }) => nodes[0] === id);
   return own?.command ?? 'quorate status';
@@ -60,7 +60,7 @@ function absence(patient: Patient, { id, client, error, isLinked }: Absent): Fin
   }
   if (error === NO_ANSWER) {
     const what = `${id} does not answer${at}: its process is paused or hangs, or its machine is down`;
-    // The signal has no effect on a process that runs.
+    // The suggested SIGCONT is safe: it resumes a paused process and has no effect on a running one.
     return { cause: 'node-silent', nodes, what, command: onMachine(id, `pkill -CONT -f -- '--id ${id} '`) };
   }
   const why = client === '' ? 'no node is connected to it' : `no process answers at ${client} (${error})`;
@@ -72,7 +72,7 @@ function absence(patient: Patient, { id, client, error, isLinked }: Absent): Fin
   };
 }
 
-/** An operator may be waiting for `quorate member add`. */
+/** Reports each learner as a note, because an operator may be waiting for `quorate member add` to finish. */
 export function joining({ learners }: Patient): readonly Finding[] {
   return learners.map(({ id, error }) => {
     const [why, command] =

@@ -69,7 +69,7 @@ export interface Present {
   readonly id: string;
   readonly client: string;
   readonly facts: Facts;
-  /** How far its clock is ahead of ours, and the possible error of that value. */
+  /** How far the node's clock is ahead of this machine's, and the error margin of that estimate; null if unknown. */
   readonly clock: { readonly aheadMs: number; readonly withinMs: number } | null;
 }
 
@@ -78,18 +78,18 @@ export interface Absent {
   readonly id: string;
   readonly client: string;
   readonly error: string;
-  /** Other nodes are connected to it. */
+  /** True if at least one answering node is connected to this voter. */
   readonly isLinked: boolean;
 }
 
-/** Only voters are included, since the cluster works without the other members. */
+/** The cluster as the checks see it. `present`, `absent` and `size` cover only voters, which decide availability. */
 export interface Patient {
   readonly present: readonly Present[];
   readonly absent: readonly Absent[];
   readonly size: number;
   /** New members without a vote: they are still catching up. */
   readonly learners: readonly Pick<NodeReport, 'id' | 'error'>[];
-  /** The leader's id, even if it does not answer from here. */
+  /** The leader's id, even if this machine cannot reach the leader; null if there is none. */
   readonly leader: string | null;
 }
 

@@ -1,4 +1,4 @@
-/** The tables that all callers share: sessions, leases and fences. */
+/** Finds problems with sessions, leases and fences, whose limited tables all callers share. */
 import { cellOf, shellWord } from '../terminal/bytes-text.ts';
 import type { Finding } from './causes.ts';
 import type { Facts, Patient } from './patient.ts';
@@ -12,7 +12,10 @@ const TABLES = [
   { table: 'fences', rows: 'fenced prefixes', list: 'fence list', end: 'fence remove', as: '' },
 ] as const;
 
-/** Returns the tables of the node that has applied most entries. They are the same on all nodes. */
+/**
+ * Returns the table usage from the node that has applied most entries. The tables are replicated, so one node is
+ * enough.
+ */
 function tablesOf({ present }: Patient): Tables | null {
   const [newest] = present.toSorted((a, b) => b.facts.appliedIndex - a.facts.appliedIndex);
   return newest?.facts.tables ?? null;

@@ -1,7 +1,7 @@
 /**
  * Runs one drill:
  *
- *   check the cluster ─► start clients ── 1 s ──► make the leader fail ── until all nodes agree again ──► compare ─► store the result
+ *   check the cluster ─► start clients, wait 1 s ─► fail the leader ─► wait for recovery ─► compare ─► store the result
  *
  * The fault ends by itself, and the keys of the clients belong to a lease. So this process may be killed at any moment.
  */
@@ -25,10 +25,10 @@ import type { Succession } from './succession.ts';
 import type { KeySession } from '../command/session.ts';
 
 const STATUS_TIMEOUT_MS = 2_000;
-/** Measures the normal response times first, for comparison. */
+/** How long the probe runs before the fault, to measure normal response times for comparison. */
 const BEFORE_MS = 1_000;
 const AFTER_MS = 500;
-/** Time for the failed node to catch up. If it takes longer, something else is wrong. */
+/** Longest wait after the fault for the cluster to become healthy. After that, the drill reports that it has not. */
 const WHOLE_AGAIN_MS = 15_000;
 const LOOK_AGAIN_MS = 100;
 
@@ -55,14 +55,14 @@ export async function drill(session: Session, reach: Reach, order: Order, dryRun
   if (complaint !== null || isWrong(record.measured)) ends(EXIT.unhealthy);
 }
 
-/** These must be 0 after any fault that a majority survives. */
+/** Whether the drill saw lost writes, duplicated writes or stale reads. A correct cluster never shows any of them. */
 function isWrong({ lostWrites, doubleWrites, staleReads }: Measured): boolean {
   return lostWrites + doubleWrites + staleReads > 0;
 }
 
 interface Conducted {
   readonly record: DrillRecord & { readonly measured: Measured };
-  /** What was still wrong after `WHOLE_AGAIN_MS`. */
+  /** Why the cluster was still unhealthy after `WHOLE_AGAIN_MS`; null if it recovered. */
   readonly complaint: string | null;
 }
 
@@ -107,7 +107,9 @@ async function wholeAgain(reach: Reach, interrupt: AbortSignal | null): Promise<
   }
 }
 
-/** Rejects with ABORTED if the user interrupts. `outcome` says whether the fault had been started by then. */
+/**
+ * Waits for `ms`. If the user interrupts, rejects with ABORTED and `outcome`, which says whether the fault has begun.
+ */
 async function passed(
   ms: number,
   interrupt: AbortSignal | null,

@@ -9,7 +9,7 @@ const recordSchema = v.object({
   fromTerm: v.number(),
   to: v.string(),
   term: v.number(),
-  /** All times count from the last sign of the old leader. */
+  /** This and the next two times are milliseconds since the old leader was last heard from. */
   noticedMs: v.number(),
   electedMs: v.number(),
   /** When the new leader could answer requests: the time without service. */
@@ -18,7 +18,7 @@ const recordSchema = v.object({
 
 export type FailoverRecord = v.InferOutput<typeof recordSchema> & { readonly at: string };
 
-/** Returns the oldest first, without those that a drill caused. Records that another program wrote are skipped. */
+/** Returns the recorded failovers that no drill caused, oldest first. Records that cannot be parsed are skipped. */
 export async function failoversIn(
   db: Db,
   drills: readonly Pick<DrillRecord, 'node' | 'term'>[],
@@ -48,7 +48,8 @@ export interface Reliability {
 }
 
 /**
- * The period begins with a failover, so each one in it is followed by its time of service:
+ * Computes MTBF, MTTR and availability. The period starts at the first failover, so it has as many intervals of service
+ * as outages:
  *
  *   ▁▁▔▔▔▔▔▔▔▔▁▔▔▔▔▔▔▁▁▁▔▔▔▔▔▔▔▔▔ now      ▁ without service
  */
@@ -57,7 +58,7 @@ export function reliability(records: readonly FailoverRecord[], now: number): Re
   const count = records.length;
   if (first === undefined) return { count, periodMs: null, mtbfMs: null, mttrMs: null, availability: null };
   const downMs = records.reduce((sum, { servedMs }) => sum + servedMs, 0);
-  // The clock of this machine may be behind those of the nodes.
+  // The period is at least the downtime, even if this machine's clock is behind the clocks of the nodes.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
   return {
     count,

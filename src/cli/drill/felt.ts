@@ -25,7 +25,7 @@ export interface Felt {
 }
 
 /**
- * Covers the calls that were open at `from` or began later. The gap begins with the last answer before `from`:
+ * Summarizes the calls that were open at `from` or began later. The gap is measured from the last answer before `from`:
  *
  *   answers   │ │ │ │      │ │ │ │
  *                    ^ from

@@ -4,7 +4,7 @@ import { unhealthy } from '../cluster/health.ts';
 import { votersIn } from '../cluster/status.ts';
 import type { ClusterReport, NodeReport } from '../cluster/status.ts';
 
-/** More than the entries that are normally in transit while the nodes are asked. */
+/** A node that is more entries behind than this prevents a drill. Normal replication lag is far smaller. */
 const ENTRIES_BEHIND_MAX = 1_000;
 const SURVIVES_ONE = 3;
 
@@ -21,7 +21,7 @@ export function unfitForDrill(report: ClusterReport): string | null {
   return behind.length === 0 ? null : `not caught up: ${behind.map(({ id }) => id).join(', ')}`;
 }
 
-/** Returns the leader, which will fail. Throws DRILL_REFUSED. */
+/** Returns the leader, on which the drill will cause the fault. Throws DRILL_REFUSED if the cluster is not fit. */
 export function leaderToStrike(report: ClusterReport): NodeReport {
   const why = unfitForDrill(report);
   const leader = report.nodes.find(({ id }) => id === report.leader);

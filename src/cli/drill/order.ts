@@ -1,4 +1,4 @@
-/** Asks the leader to fail for a while, or whether it would. */
+/** Asks the leader to begin a drill's fault, or, as a dry run, whether it would accept the drill. */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import * as v from 'valibot';
@@ -13,7 +13,7 @@ export interface Order {
   readonly forMs: number;
 }
 
-/** Longer than the time that the node waits for its own cluster. */
+/** Timeout of the drill request. It exceeds the node's own timeout, so that the node's error arrives first. */
 const TIMEOUT_MS = 5_000;
 
 const begunSchema = v.object({
@@ -38,7 +38,7 @@ export async function mayBegin(reach: Reach, client: string, order: Order): Prom
   await answerTo(reach, client, order, true);
 }
 
-/** Rejects like `mayBegin`. Otherwise the leader begins to fail as soon as this resolves. */
+/** Starts the fault on the leader, which fails as soon as this resolves. Rejects with DRILL_REFUSED if it refuses. */
 export async function begin(reach: Reach, client: string, order: Order): Promise<Begun> {
   return v.parse(v.pipe(v.string(), v.parseJson(), begunSchema), await answerTo(reach, client, order, false));
 }

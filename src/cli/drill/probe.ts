@@ -4,13 +4,16 @@ import { QuorateError } from '../../server/cli-exports.ts';
 import type { Call } from './felt.ts';
 
 /**
- * Each interval has one write and one read. This is the resolution of the measurement, and a negligible load for a
- * cluster.
+ * The probe starts one write and one read at this interval, which is also the resolution of the measurement. The load
+ * is negligible for a cluster.
  */
 const EVERY_MS = 25;
-/** A session cannot have more open requests. */
+/** Most calls that the probe keeps open. A session allows no more writes in flight than this. */
 const OPEN_MAX = 1_000;
-/** Longer than any fault. If this process dies, the keys are deleted with their lease. */
+/**
+ * Time to live of the lease on the probe's keys, so that they are deleted if this process dies. It must outlast a
+ * failover.
+ */
 const TTL_MS = 10_000;
 const PREFIX = '~drill-probe/';
 
@@ -28,7 +31,7 @@ export class Probe {
   readonly reads: Call[] = [];
   /** The number of reads that missed a write that was acknowledged before they began. */
   stale = 0;
-  /** The longest time that this process itself did not run. The measured times may be too long by this much. */
+  /** The longest pause of this process itself. The measured times may be too long by this much. */
   pausedMs = 0;
   readonly #db: Db;
   readonly #lease: Lease;
@@ -96,13 +99,13 @@ export class Probe {
       found.set(key, modRevision);
       if (version > 1) twice.push(key);
     }
-    // If the lease has ended, its keys were deleted, and nothing can be compared.
+    // Fail if the lease was lost: its keys were then deleted, and would wrongly count as lost writes.
     this.#lease.lost.throwIfAborted();
     const lost = [...this.#acknowledged].filter(([key, revision]) => found.get(key) !== revision);
     return { lost: lost.map(([key]) => key), twice };
   }
 
-  /** Deletes all keys that it wrote. */
+  /** Stops the probe and deletes its keys by revoking their lease. */
   async remove(): Promise<void> {
     clearInterval(this.#timer);
     await this.#lease.end();

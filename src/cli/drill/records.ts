@@ -24,7 +24,9 @@ const measuredSchema = v.object({
   rtoMs: v.number(),
   /** The longest time without an answer before the fault. */
   usualGapMs: v.number(),
-  /** Acknowledged before or after the fault. Of these, `lostWrites` are missing. */
+  /**
+   * Number of writes that were acknowledged during the whole drill. `lostWrites` counts those of them that are missing.
+   */
   acknowledgedWrites: v.number(),
   lostWrites: v.number(),
   doubleWrites: v.number(),
@@ -40,14 +42,14 @@ const recordSchema = v.object({
   node: v.string(),
   term: v.number(),
   forMs: v.number(),
-  /** null if the drill was not measured to its end. */
+  /** The measurements; null if the drill was interrupted before it stored them. */
   measured: v.optional(v.nullable(measuredSchema), null),
 });
 
 export type Measured = v.InferOutput<typeof measuredSchema>;
 export type DrillRecord = v.InferOutput<typeof recordSchema> & { readonly at: string };
 
-/** Returns the oldest first. Records of another version, or that another program wrote, are skipped. */
+/** Returns the recorded drills, oldest first. Records that cannot be parsed are skipped. */
 export async function drillsIn(db: Db): Promise<readonly DrillRecord[]> {
   const records: DrillRecord[] = [];
   for await (const entry of db.scan({ prefix: DRILLS_PREFIX })) {
@@ -66,12 +68,12 @@ export function dateIn(key: string): string {
 export interface Sums {
   readonly count: number;
   readonly measured: number;
-  /** null if no drill was measured. */
+  /** The median RTO of the measured drills; null if no drill was measured. */
   readonly medianRtoMs: number | null;
   readonly worstRtoMs: number | null;
   readonly lostWrites: number;
   readonly failedCalls: number;
-  /** null if there was no drill. */
+  /** Time since the last drill began; null if there was no drill. */
   readonly lastAgoMs: number | null;
 }
 
@@ -86,7 +88,7 @@ export function summed(records: readonly DrillRecord[], now: number): Sums {
     worstRtoMs: gaps.at(-1) ?? null,
     lostWrites: measured.reduce((sum, { lostWrites }) => sum + lostWrites, 0),
     failedCalls: measured.reduce((sum, each) => sum + failedIn(each), 0),
-    // The clock of this machine may be behind that of the node.
+    // Never negative, even if this machine's clock is behind the clock of the node that recorded the drill.
     lastAgoMs: last === undefined ? null : Math.max(0, now - Date.parse(last.at)),
   };
 }
@@ -95,7 +97,7 @@ export function failedIn({ writes, reads }: Pick<Measured, 'writes' | 'reads'>):
   return sumOf(writes.failed) + sumOf(reads.failed);
 }
 
-/** For an even number of values this is the mean of the two in the middle. */
+/** Returns the median of sorted values, rounded; null if there are none. */
 function median(sorted: readonly number[]): number | null {
   const upper = sorted[Math.floor(sorted.length / 2)];
   const lower = sorted[Math.floor((sorted.length - 1) / 2)];

@@ -8,7 +8,7 @@ import type { FailoverRecord, Reliability } from './failovers.ts';
 import { failedIn, summed } from './records.ts';
 import type { DrillRecord, Measured, Sums } from './records.ts';
 
-/** Describes what the failing node does. */
+/** Returns a phrase for the fault, such as `is paused for 3000 ms`. */
 export function deedOf({ fault, forMs }: Pick<DrillRecord, 'fault' | 'forMs'> | Order): string {
   const deed = fault === 'leader-isolate' ? 'is isolated from the others' : 'is paused';
   return `${deed} for ${forMs} ms`;
@@ -55,7 +55,7 @@ function failuresOf({ writes, reads }: Measured): string {
   return told.length === 0 ? 'none' : told.join(', ');
 }
 
-/** These lines are printed only if something was found. */
+/** Returns rows for duplicated writes, stale reads and pauses of this process, each only if there were any. */
 function wrongs({ doubleWrites, staleReads, pausedMs }: Measured): readonly (readonly [string, string])[] {
   const rows: (readonly [string, string])[] = [];
   if (doubleWrites > 0) rows.push(['double writes', `${doubleWrites} took effect more than once`]);
@@ -65,14 +65,14 @@ function wrongs({ doubleWrites, staleReads, pausedMs }: Measured): readonly (rea
   return rows;
 }
 
-/** Pauses up to this length are normal on a busy machine and do not change the result. */
+/** If this process was paused for longer than this, the result is marked as doubtful. Shorter pauses are normal. */
 const PAUSED_MS_MAX = 100;
 
 const COLUMNS = ['BEGUN', 'FAULT', 'NODE', 'NEXT', 'RTO', 'LOST', 'FAILED'];
 
 export interface PastFailures {
   readonly drills: readonly DrillRecord[];
-  /** Those that no drill caused. */
+  /** The failovers that no drill caused. */
   readonly failovers: readonly FailoverRecord[];
 }
 
@@ -124,7 +124,9 @@ function lineOf({ at, fault, node, measured }: DrillRecord): Shown {
   return shownLine(at, [fault, node, ...seen]);
 }
 
-/** Any client can write such a record, so its text is escaped. */
+/**
+ * Builds a table row from a drill or failover record. The text is escaped, because any client can write such records.
+ */
 function shownLine(at: string, rest: readonly string[]): Shown {
   const cells = [at.replace(/\.\d+Z$/u, 'Z'), ...rest].map((text) => cellOf(Buffer.from(text)));
   return { json: null, raw: cells.join('\t'), cells };

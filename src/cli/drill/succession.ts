@@ -7,7 +7,7 @@ import type { Reach } from '../cluster/reach.ts';
 const EVERY_MS = 10;
 const NODE_TIMEOUT_MS = 1_000;
 
-/** All times are milliseconds since the fault, or null if it did not happen. */
+/** How the leader was replaced. Times are milliseconds since the fault; null for an event that was not observed. */
 export interface Succession {
   /** When another node first suspected that the leader had failed. */
   readonly noticedMs: number | null;
@@ -16,7 +16,7 @@ export interface Succession {
   readonly leader: string | null;
 }
 
-/** Asks the other nodes until one has a new leader, or `end` aborts. */
+/** Polls the status of the other nodes until one of them reports a new leader, or `end` aborts. */
 export async function watchSuccession(
   reach: Reach,
   { nodes, leader, term }: ClusterReport,

@@ -1,22 +1,22 @@
 /**
- * A command and all processes that it started. `sh -c 'a && b'` has at least two, and a signal to the first one would
- * leave the second running. So they get their own process group. That requires a new session, which has no terminal. A
- * command that reads from the terminal therefore stays in the current session, and its processes are found by an
- * environment variable.
+ * Tracks a command and all processes that it starts, so that they can be signalled together: in `sh -c 'a && b'`, a
+ * signal to the shell alone would leave its child running. Normally they get their own process group. That requires a
+ * new session, which has no terminal. A command that reads from the terminal therefore stays in the current session,
+ * and its processes are found by an environment variable.
  */
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { factsOf, hasVariable, runningProcesses } from './processes.ts';
 
 export interface Family {
-  /** The option with which the command must be started. */
+  /** The value of the `detached` option with which to spawn the command. */
   readonly detached: boolean;
   readonly env: Readonly<Record<string, string>>;
-  /** Sends a signal to all processes that run. */
+  /** Sends a signal to the command and all processes that it started. */
   signal(command: ChildProcess, signal: NodeJS.Signals): void;
-  /** Whether any of the processes runs. */
+  /** Whether any process of the command is still running. */
   isAlive(command: ChildProcess): boolean;
-  /** Returns a target for `kill` that needs no list of processes. */
+  /** Returns the argument for `kill`: the process group if there is one, otherwise only the command's own process. */
   target(pid: number): number;
 }
 
@@ -32,7 +32,7 @@ const GROUP: Family = {
   },
   isAlive: ({ pid }) => {
     if (pid === undefined || !sent(-pid, 0)) return false;
-    // In a container, nothing may collect ended processes whose parent is gone, and `kill` still finds them.
+    // Signal 0 also finds zombies, which may never be reaped in a container. So on Linux, check /proc for live ones.
     const isLinux = factsOf(process.pid) !== null;
     return !isLinux || runningProcesses().some(({ group }) => group === pid);
   },
@@ -43,7 +43,7 @@ const MARK = 'QUORATE_FAMILY';
 
 function markedFamily(mark: string): Family {
   const session = factsOf(process.pid)?.session;
-  // A process that has left the session is a daemon, and is meant to keep running.
+  // Only processes in this session count. A process that has left it is a daemon and is meant to keep running.
   const members = (): readonly number[] =>
     runningProcesses()
       .filter((each) => each.session === session && hasVariable(each.pid, MARK, mark))
@@ -60,7 +60,7 @@ function markedFamily(mark: string): Family {
   };
 }
 
-/** Returns false if there is no such process. */
+/** Sends a signal to a process or process group. Returns false if the target does not exist. */
 function sent(to: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(to, signal);

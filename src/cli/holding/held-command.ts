@@ -10,14 +10,14 @@ import type { Family } from './family.ts';
 import { LastWill } from './last-will.ts';
 
 /**
- * How long processes have to end before they are killed: after the lock was lost, or after the command itself has
- * ended.
+ * Grace period before SIGKILL. It starts when the lock is lost, or when a command that was told to end has exited and
+ * left other processes running.
  */
 const KILL_AFTER_MS = 5_000;
-/** How often to check whether the last process has ended: often at first, then less and less. */
+/** First and longest interval for polling whether all processes have exited. The interval doubles in between. */
 const LOOK_MS = { first: 5, last: 500 } as const;
 
-/** Rejects with INVALID_ARGUMENT if the command cannot be started. */
+/** Starts the command. Rejects with INVALID_ARGUMENT if it cannot be started. */
 export async function startCommand(
   [file = '', ...args]: readonly string[],
   env: NodeJS.ProcessEnv,
@@ -45,7 +45,9 @@ export class HeldCommand implements Disposable {
   #will: LastWill | null = null;
   #isToldToEnd = false;
   #killing: NodeJS.Timeout | undefined;
-  /** If this process ends in any way, no process may continue without the lock. */
+  /**
+   * Kills all processes of the command. It also runs when this process exits, so that none continues without the lock.
+   */
   readonly #killNow = (): void => this.#family.signal(this.#child, 'SIGKILL');
 
   constructor(child: ChildProcess, family: Family) {
@@ -54,7 +56,7 @@ export class HeldCommand implements Disposable {
     this.#exited = new Promise((resolve) => {
       child.once('exit', () => resolve());
     });
-    // This process may not signal the command, as with sudo. The command continues, and this process waits for it.
+    // Ignore a failure to signal the command, as when it runs under sudo. This process then keeps waiting for it.
     child.on('error', () => {});
     process.on('exit', this.#killNow);
   }
@@ -74,15 +76,15 @@ export class HeldCommand implements Disposable {
   }
 
   /**
-   * Call this when the user wants the command to end. The command may take its time, but processes that remain after it
-   * are killed.
+   * Records that the user has asked the command to end. The command may take its time, but processes that outlive it
+   * are killed after `KILL_AFTER_MS`.
    */
   isToldToEnd(): void {
     this.#isToldToEnd = true;
     if (this.#hasExited) this.#killSoon();
   }
 
-  /** Ends all processes, because another holder may have the lock. */
+  /** Sends SIGTERM to all processes, and SIGKILL after `KILL_AFTER_MS`. Called when the lock is lost. */
   end(): void {
     this.tellAll('SIGTERM');
     this.#killSoon();

@@ -42,7 +42,7 @@ export async function runHolding(command: Command, io: Io, wanted: Wanted): Prom
   using notice = new WaitingNotice(io.stderr, `${wanted.kind} ${wanted.name}`, reach);
   let db: Db | null = null;
   try {
-    // The connection is made with the first call, so one timeout covers the cluster and the lock.
+    // With `lazy`, the first call connects, so a single timeout covers connecting and waiting for the lock.
     db = await connect(reach.endpoints, { ...credentials(reach), lazy: true });
     await using held = await hold(db, wanted, flags, signals.interrupt);
     notice[Symbol.dispose]();
@@ -84,8 +84,8 @@ async function hold(
       const tickets = `quorate scan '${lineText(kind, name)}' lists the tickets: the first has it`;
       throw withHint(error, kind === 'lock' ? `quorate lock-status '${name}' shows who has it` : tickets);
     }
-    // If a write was still in transit, its ticket belongs to a lease that has ended. So nothing of this attempt
-    // remains.
+    // Report `not-applied` although a write may still arrive: its ticket belongs to a lease that is no longer renewed,
+    // so nothing of this attempt remains.
     const message = `no attempt for ${kind} ${name} was possible: the cluster did not answer in time`;
     throw new QuorateError(error.code, message, { outcome: 'not-applied', cause: error });
   }

@@ -1,25 +1,24 @@
 /**
- * Ends the command if this process is killed with SIGKILL, for example because memory is short, and cannot do it
- * itself.
+ * A watchdog process that kills the command if this process dies without cleaning up, as on SIGKILL or out of memory.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 
-/** The standard input of this script ends when this process ends. */
+/** Blocks until its standard input, a pipe from this process, is closed, and then kills the target in `$0`. */
 const SCRIPT = 'read -r nothing; kill -9 "$0"';
 
 export class LastWill implements Disposable {
   readonly #executor: ChildProcess;
 
-  /** `target` is an argument of `kill`. */
+  /** `target` is the process id to kill, or a negative process group id. */
   constructor(target: number) {
     const stdio = ['pipe', 'ignore', 'ignore'] as const;
     this.#executor = spawn('sh', ['-c', SCRIPT, String(target)], { stdio: [...stdio], detached: true });
-    // On a system without a shell this protection is missing.
+    // Ignore a failure to start: on a system without `sh`, the command runs without a watchdog.
     this.#executor.on('error', () => {});
   }
 
-  /** The command has ended, so the script is no longer needed. */
+  /** Stops the watchdog. Called after the command has ended. */
   [Symbol.dispose](): void {
     this.#executor.kill('SIGKILL');
   }

@@ -7,7 +7,7 @@ export interface ProcessFacts {
   readonly session: number;
 }
 
-/** Returns all running processes, without those that have ended and wait for their parent. */
+/** Returns all running processes, without zombies. */
 export function runningProcesses(): readonly ProcessFacts[] {
   const pids = read(() => readdirSync('/proc')) ?? [];
   return pids.filter((name) => /^\d+$/.test(name)).flatMap((name) => factsOf(Number(name)) ?? []);
@@ -27,7 +27,7 @@ export function hasVariable(pid: number, name: string, value: string): boolean {
   return variables?.split('\0').includes(`${name}=${value}`) === true;
 }
 
-/** Returns null if the process has ended or belongs to another user. */
+/** Runs a read of /proc. Returns null if it fails, as when the process has exited or belongs to another user. */
 function read<T>(look: () => T): T | null {
   try {
     return look();

@@ -4,12 +4,17 @@
  */
 import type { HeldCommand } from './held-command.ts';
 
-/** A terminal sends these to the command as well, so they are not passed on a second time. */
+/** Signals that a terminal also sends directly to the command. With a terminal, they are not relayed a second time. */
 const FROM_KEYBOARD: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT']);
 const ENDING: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']);
-/** Without a listener, one of these ends this process, and the other starts the debugger of Node.js. */
+/**
+ * Signals that are relayed to the command. Unhandled, SIGUSR1 starts the Node.js debugger and SIGUSR2 ends the process.
+ */
 const OF_THE_COMMAND = ['SIGUSR1', 'SIGUSR2'] as const;
-/** A command in its own session is not paused together with this process. It would continue while its lock expires. */
+/**
+ * Job control signals. They are relayed to a command in its own session, which would otherwise keep running while this
+ * process is stopped and its lock expires.
+ */
 const PAUSING = ['SIGTSTP', 'SIGCONT'] as const;
 
 export class Signals implements Disposable {

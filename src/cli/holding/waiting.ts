@@ -9,20 +9,20 @@ import { askCluster } from '../cluster/status.ts';
 import { toQuorateError } from '../terminal/failure.ts';
 import type { Reach } from '../cluster/reach.ts';
 
-/** Longer than a failover takes. */
+/** Interval between checks of the cluster. It is longer than a failover, so that most failovers print no notice. */
 const LOOK_EVERY_MS = 3_000;
 const NODE_TIMEOUT_MS = 2_000;
 
-/** Watches until it is disposed of. */
+/** Checks the cluster periodically until it has printed its notice or is disposed of. */
 export class WaitingNotice implements Disposable {
   readonly #over = new AbortController();
 
   constructor(stderr: Writable, what: string, reach: Reach) {
-    // The abort ends it with an error that means nothing.
+    // Ignore the rejection with which disposing ends the loop.
     this.#watch(stderr, what, reach).catch(() => {});
   }
 
-  /** Prints the notice once. */
+  /** Polls the cluster until it refuses writes, prints the reason once, and returns. */
   async #watch(stderr: Writable, what: string, reach: Reach): Promise<void> {
     const { signal } = this.#over;
     for await (const _ of setInterval(LOOK_EVERY_MS, undefined, { signal })) {

@@ -78,7 +78,7 @@ export async function increment(
   flags: { readonly fence?: Grant },
 ): Promise<void> {
   const { value, revision } = await db.increment(key, by, flags);
-  // A 64-bit value does not fit into a JSON number everywhere.
+  // The value is a string in JSON, because many parsers lose precision on 64-bit numbers.
   const json = { value: value.toString(), revision };
   await out.one({ json, raw: value.toString(), cells: [`${value} (revision ${revision})`] });
 }
@@ -94,7 +94,7 @@ export async function scan(db: Db, out: Output, prefix: string, flags: ScanFlags
   await out.many(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, shownRecords(found, keysOnly));
 }
 
-/** Counts all keys except the records of nodes, all at one revision. */
+/** Counts all keys at one revision, except those that nodes write themselves (drills, failovers, backups). */
 async function countOwnKeys(db: Db, flags: ScanFlags): Promise<number> {
   const options = readOptions(flags);
   const { revision } = await db.read(FAILOVERS_PREFIX, options);
@@ -152,7 +152,9 @@ function keyForms(entry: Entry): Shown {
   };
 }
 
-/** Commander returns all flags of a command in one object, and the SDK refuses names that it does not know. */
+/**
+ * Picks the options of a put from the flags. Commander returns all flags together, and the SDK refuses unknown names.
+ */
 function putOptions({
   ifAbsent,
   ifPresent,
@@ -171,7 +173,7 @@ function putOptions({
   return { ifAbsent, ifPresent, keepLease, ...exact };
 }
 
-/** `--max-staleness` implies `--level bounded`. */
+/** Converts the read flags to SDK options. `--max-staleness` implies `--level bounded`. */
 function readOptions({ level, maxStaleness, minRevision, revision }: ReadFlags): ReadOptions {
   const meant = level ?? (maxStaleness === undefined ? undefined : 'bounded');
   if ((meant === 'bounded') !== (maxStaleness !== undefined)) {

@@ -9,9 +9,9 @@ import { endAll, ofCaller } from '../terminal/callers-rows.ts';
 import type { Output, Shown } from '../terminal/output.ts';
 import type { KeySession } from '../command/session.ts';
 
-/** The longest delay of a timer. A lease may live longer. */
+/** The longest delay that `setTimeout` accepts. A lease's renewal interval can be longer, so it is capped at this. */
 const PAUSE_MS_MAX = 2 ** 31 - 1;
-/** The pause after a failed renewal. The failed call itself usually took its whole timeout. */
+/** Delay before retrying a failed renewal. It is short because the failed call has usually used up its timeout. */
 const AGAIN_MS = 100;
 
 export async function grant(
@@ -28,7 +28,7 @@ export async function grant(
   });
 }
 
-/** Returns the lease's time to live, which begins again with the renewal. */
+/** Renews the lease once, prints the result, and returns the lease's time to live in milliseconds. */
 export async function renew(db: Db, out: Output, id: bigint): Promise<number> {
   const ttlMs = await db.leases.renew(id);
   await out.one({
@@ -40,16 +40,16 @@ export async function renew(db: Db, out: Output, id: bigint): Promise<number> {
 }
 
 /**
- * Renews the lease until the user interrupts, or the cluster says that the lease does not exist. The handle of
- * `db.lease` gives up earlier, when its holder can no longer rely on the lease. But a failover does not end leases, so
- * this continues.
+ * Renews the lease until the user interrupts or the cluster reports that the lease is gone. Unlike the SDK's `Lease`,
+ * it keeps retrying after the time to live has passed, because the lease may survive a long failover.
  */
 export async function keepAlive({ db, out, interrupt, say }: KeySession, id: bigint): Promise<void> {
   if (interrupt === null) throw endless();
   try {
     for (;;) {
       const ttlMs = await renew(db, out, id).catch((error: unknown) => {
-        // If no node has ever answered, there may be no cluster at this address.
+        // Retry only if a node has answered before. Otherwise the address is probably wrong, and the command should
+        // fail.
         const passes = QuorateError.is(error) && error.retryable && db.status().clusterId !== null;
         if (!passes || interrupt.aborted) throw error;
         say(`not renewed yet, trying again: ${error.message}`);
@@ -82,7 +82,7 @@ export async function revoke(db: Db, out: Output, id: bigint): Promise<void> {
 
 export async function revokeAllOf(db: Db, out: Output, caller: string): Promise<void> {
   const revoked = await endAll(ofCaller(db.leases.list(), caller), async ({ id }) => {
-    // Some leases may have ended meanwhile.
+    // A lease may have ended since it was listed. That is no error, but it is not counted as revoked.
     return await db.leases.revoke(id).then(
       () => true,
       (error: unknown) => {

@@ -8,10 +8,13 @@ import type { Output } from '../terminal/output.ts';
 import type { Reach } from '../cluster/reach.ts';
 import { leaderOf } from '../transfer/transfer.ts';
 
-/** A running node answers at once. */
+/** Longest wait for one node's status. It is short because a running node answers at once. */
 const NODE_TIMEOUT_MS = 2_000;
 const LOOK_EVERY_MS = 200;
-/** A running node asks to join every second, so within this time it would have asked. */
+/**
+ * How long `member add` waits for the new node to appear, before it tells the user to start it. A running node asks to
+ * join every second.
+ */
 const COMES_WITHIN_MS = 5_000;
 const LET_IN =
   'the node is being added, and becomes a voter once it has fetched the data; quorate member remove ID undoes it';
@@ -30,9 +33,10 @@ export async function listMembers(out: Output, reach: Reach, timeoutMs: number):
 }
 
 /**
- * Resolves when the change is committed. A new node may have to fetch much data first. The request is repeated until
- * then, because a leader that fails may not have replicated it, and only one change can be in progress. `timeoutMs`
- * limits the time without progress. `say` prints messages while the user waits.
+ * Asks the leader to add or remove a member, and resolves when the change is committed, or when a node to add turns out
+ * not to be running. The request is repeated until then, because a leader may fail before replicating it, and only one
+ * change can be in progress. `timeoutMs` limits the time without progress, not the new node's download of the data.
+ * `say` prints messages while the user waits.
  */
 export async function changeMembers(
   out: Output,
@@ -88,8 +92,8 @@ async function tell(
 }
 
 /**
- * Whether the error can pass by itself: another change is in progress, the node has not asked to join yet, or the
- * leader is busy or being replaced.
+ * Whether the error is temporary: another change is in progress, the node has not asked to join yet, or the leader is
+ * busy or being replaced.
  */
 function mayPass(error: unknown): boolean {
   return !QuorateError.is(error) || error.code === 'CONFLICT' || error.retryable;
@@ -106,7 +110,9 @@ function toleranceOf(voters: number): string {
   return `warning: with ${voters} ${voters === 1 ? 'voter' : 'voters'} the cluster ${survives}; quorate member add ID adds one`;
 }
 
-/** Adds the other nodes, because the removed one may be the only endpoint that was given. */
+/**
+ * Returns a URL with the given endpoints and all discovered nodes, because the only given one may be the node removed.
+ */
 function endpointsOf({ endpoints }: Reach, { nodes }: ClusterReport): string {
   const given = parseEndpoints(endpoints).map(formatEndpoint);
   const found = nodes.flatMap(({ client }) => (client === '' ? [] : [client]));

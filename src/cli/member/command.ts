@@ -51,7 +51,7 @@ export function addMember(parent: Command, io: Io): Command {
   return member;
 }
 
-/** Messages are printed only on a terminal, not in scripts. */
+/** Returns a function that prints progress messages, but only if standard error is a terminal. */
 function sayTo({ stderr }: Io): (line: string) => void {
   return (line) => void (stderr.isTTY === true && stderr.write(`${line}\n`));
 }

@@ -1,28 +1,28 @@
-/** Reports a law that a seed broke. */
+/** Reports a seed that violated a law (an invariant that the simulator checks), with the faults that cause it. */
 import { breachOf, LawBroken, minimise, runPlan, withFaults } from '../../sim/index.ts';
 import type { Plan } from '../../sim/index.ts';
 import { scheduleTable } from './schedule.ts';
 import type { SimFlags } from './flags.ts';
 
-/** Each run repeats the whole seed, so this can take as long as this many seeds. */
+/** Most runs spent on reducing a failing seed to its relevant faults. Each run simulates the whole seed again. */
 const MINIMISE_RUNS_MAX = 40;
 const STORY_LINES = 60;
 
 export interface Breach {
   readonly seed: number;
-  /** The name of the law, or the first line of another error. */
+  /** The name of the violated law, or the first line of the message for any other error. */
   readonly law: string;
   readonly message: string;
   readonly plan: Plan;
-  /** The indexes of the faults that are enough to break it. */
+  /** The indexes in `plan.faults` of the faults that are enough to reproduce the violation. */
   readonly places: readonly number[];
   readonly runs: number;
   readonly replay: string;
-  /** The end of the trace of the run with only those faults. */
+  /** The last trace lines of a run with only the faults in `places`. */
   readonly story: readonly string[];
 }
 
-/** Repeats the seed several times to find the faults that matter. `places` are the faults of the run that failed. */
+/** Reruns a failed seed to find the faults that matter. `places` has the indexes of the faults in the failed run. */
 export async function investigate(
   whole: Plan,
   places: readonly number[],
@@ -46,13 +46,13 @@ export async function investigate(
   };
 }
 
-/** A fault that had not begun yet cannot be a cause. */
+/** Whether the fault at index `place` began before the violation. A later fault cannot be its cause. */
 function begunBefore(plan: Plan, place: number, error: unknown): boolean {
   const fault = plan.faults[place];
   return fault !== undefined && (!(error instanceof LawBroken) || fault.atMs <= error.atMs);
 }
 
-/** Returns the flags that determine the plan, and no others. */
+/** Returns the command line that reproduces a seed. It has only the flags that affect the seed's plan. */
 export function replayCommand(seed: number, places: readonly number[] | null, flags: SimFlags): string {
   const { minutes, nodes, load, snapshots, watches, locks, extras, reads, faults } = flags;
   return [
@@ -81,7 +81,7 @@ async function endOfStory(plan: Plan): Promise<readonly string[]> {
   try {
     await runPlan(plan, { note });
   } catch (error) {
-    // With fewer faults the same law may break at another time or on another node.
+    // Add this run's own error to the trace: with fewer faults, the violation may differ in time or node.
     lines.push(`!! ${error instanceof Error ? error.message.split('\n', 1)[0] : String(error)}`);
   }
   return lines.slice(-STORY_LINES);

@@ -11,7 +11,7 @@ export interface SimFlags {
   readonly watches?: 'often' | 'never';
   readonly locks?: 'often' | 'never';
   readonly extras?: 'often' | 'never';
-  /** The names as they were typed. The simulator checks them. */
+  /** The kinds of faults as the user typed them. `faultKinds` checks them. */
   readonly faults?: readonly string[];
   readonly only?: readonly number[];
   readonly trace?: boolean;

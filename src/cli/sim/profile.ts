@@ -1,4 +1,4 @@
-/** Shows which folders of the source use processor time, measured by V8's sampling profiler over the whole campaign. */
+/** Measures the share of CPU time of each source folder over all seeds, with V8's sampling profiler. */
 import { Session } from 'node:inspector/promises';
 import type { Profiler } from 'node:inspector/promises';
 
@@ -8,7 +8,7 @@ export interface RoomShare {
 }
 
 const SAMPLE_EVERY_US = 1_000;
-/** Folders below this share are left out. */
+/** Folders with a smaller percentage of the CPU time are not shown. */
 const PERCENT_MIN = 0.5;
 
 export class CpuProfile {
@@ -43,7 +43,7 @@ function shares({ nodes }: Profiler.Profile): readonly RoomShare[] {
     .toSorted((a, b) => b.percent - a.percent);
 }
 
-/** Returns `raft`, `sim/network`, the name of a package, or Node.js itself. */
+/** Returns the group of a stack frame: a source folder such as `raft`, a package, the garbage collector, or Node.js. */
 function roomOf(url: string, functionName: string): string {
   const dependency = /\/node_modules\/((?:@[^/]+\/)?[^/]+)\/(?!dist\/(?:cli|sim|raft)\/)/.exec(url)?.[1];
   if (dependency !== undefined) return `package ${dependency}`;

@@ -19,7 +19,7 @@ export class Progress {
     return performance.now() - this.#startedAtMs;
   }
 
-  /** Call this before a seed runs. `place` is its position in the campaign. */
+  /** Shows that a seed is about to run. `place` is its position among all seeds of this command, from 1. */
   begins(seed: number, place: number, { total, tally, breaches }: Standing): void {
     const nowMs = performance.now();
     const isTerminal = this.#stream.isTTY === true;
@@ -48,7 +48,7 @@ export class Progress {
 }
 
 export interface Standing {
-  /** null if the campaign runs until a time. */
+  /** The number of seeds to run; null if only `--until` limits it. */
   readonly total: number | null;
   readonly tally: Tally;
   readonly breaches: number;

@@ -5,7 +5,7 @@ import { faultName } from './fault-names.ts';
 
 const COLUMNS = ['#', 'FROM', 'FOR', 'FAULT', 'WHOM', 'PARTICULARS'] as const;
 
-/** `places` selects the faults. */
+/** Returns the lines of a table of the faults whose indexes in the plan are `places`. */
 export function scheduleTable(plan: Plan, places: readonly number[]): readonly string[] {
   const rows = places.flatMap((place) => {
     const fault = plan.faults[place];

@@ -18,7 +18,7 @@ import type { SimFlags } from './flags.ts';
 
 const SEEDS = 10;
 const MINUTES = 2;
-/** More failures rarely show anything new. */
+/** The command stops after this many failed seeds, because further failures rarely show anything new. */
 const BREACHES_MAX = 5;
 
 export async function simulate(flags: SimFlags, io: Io): Promise<ExitCode> {
@@ -44,7 +44,7 @@ class Campaign {
     this.#io = io;
     this.#out = outputFor(io, flags.output);
     this.#options = planOptions(flags);
-    // Random, and short enough to read aloud.
+    // The default seed is random, but has at most nine digits so that it is easy to pass on.
     this.#firstSeed = flags.seed ?? randomInt(1_000_000_000);
     this.#total = seedCount(flags);
     this.#progress = new Progress(io.stderr);
@@ -67,7 +67,7 @@ class Campaign {
     return this.#isStopping ? EXIT.interrupted : EXIT.ok;
   }
 
-  /** The current seed is finished first. */
+  /** Waits for a stop signal, and then keeps new seeds from starting. The running seed still finishes. */
   async #stopWhenAsked(stopping: Stopping): Promise<void> {
     const signal = await stopping.asked;
     this.#isStopping = true;
@@ -82,7 +82,7 @@ class Campaign {
     return this.#total === null || place <= this.#total;
   }
 
-  /** Returns the processor time of the seed in milliseconds. */
+  /** Runs one seed, reports a violation if there is one, and returns the CPU time of the run in milliseconds. */
   async #runSeed(seed: number): Promise<number> {
     const whole = drawPlan(seed, this.#options);
     const places = placesOf(whole, this.#flags);
@@ -162,7 +162,7 @@ function planOptions(flags: SimFlags): PlanOptions {
   };
 }
 
-/** Returns null if only the time limits the number. */
+/** Returns how many seeds to run; null if only `--until` limits their number. */
 function seedCount({ seed, seeds, only, until }: SimFlags): number | null {
   if (only !== undefined && (seed === undefined || (seeds ?? 1) !== 1)) {
     throw new QuorateError('INVALID_ARGUMENT', '--only speaks of the faults of one seed', {

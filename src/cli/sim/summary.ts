@@ -1,4 +1,4 @@
-/** The results of a campaign. */
+/** Formats the summary that `quorate sim` prints after the last seed. */
 import type { Tally } from '../../sim/index.ts';
 import { columnWidths, tableLine } from '../terminal/table.ts';
 import { faultName } from './fault-names.ts';
@@ -73,7 +73,7 @@ export function summaryText(summary: Summary): string {
     .join('');
 }
 
-/** Counts only seeds that passed, because a failed one stopped early. */
+/** Returns simulated hours per minute of CPU time. A failed seed adds its CPU time, but no simulated time. */
 function hoursPerCoreMinute({ tally, cpuMs }: Summary): number {
   return cpuMs === 0 ? 0 : tally.simulatedHours / (cpuMs / 60_000);
 }

@@ -29,7 +29,7 @@ interface SaveFlags {
   readonly keep?: number;
 }
 
-/** A week of snapshots at the usual interval of 6 h. */
+/** Default number of snapshots that `--every` keeps: a week's worth at an interval of 6 h. */
 const KEPT = 28;
 const INTERVAL_MS = { min: 1_000, max: 7 * 86_400_000 };
 const UNIT_MS = new Map([

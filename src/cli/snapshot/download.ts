@@ -7,8 +7,8 @@ import type { Reach } from '../cluster/reach.ts';
 import { writeAll } from './new-file.ts';
 
 /**
- * While a node prepares the snapshot it sends a byte each second. A shorter limit would make large snapshots
- * impossible.
+ * Lower bound of the download's idle timeout. While a node prepares the snapshot it sends only one byte a second, so a
+ * shorter timeout could fail every large snapshot.
  */
 const SILENCE_MS_MIN = 3_000;
 
@@ -16,13 +16,14 @@ const OLDER = 'Nodes of an older version make no snapshots for clients.';
 
 export interface DownloadOptions {
   readonly reach: Reach;
-  /** How long the node may send nothing, if this is more than `SILENCE_MS_MIN`. */
+  /** Idle timeout of the download. Values below `SILENCE_MS_MIN` are raised to it. */
   readonly timeoutMs: number;
   readonly interrupt: AbortSignal;
 }
 
 /**
- * Rejects with the node's error, with UNAVAILABLE if the connection breaks, or with IO_FAILED. `target` must be empty.
+ * Downloads a snapshot from the node at `client` into the empty file `target`. Rejects with the node's error, with
+ * UNAVAILABLE if the connection breaks, or with IO_FAILED.
  */
 export async function download(
   client: string,

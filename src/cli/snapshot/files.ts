@@ -54,7 +54,7 @@ export async function restoreSnapshot(
   );
 }
 
-/** Replaces hints of the storage, which are meant for a node that has failed. */
+/** Rethrows an error. Disk errors get a hint about `--output`, since their own hint is meant for a running node. */
 function notMade(error: unknown): never {
   if (!QuorateError.is(error) || (error.code !== 'IO_FAILED' && error.code !== 'NO_SPACE')) throw error;
   const details = { hint: 'use an --output on a disk with more space; the incomplete output was removed' };

@@ -11,7 +11,7 @@ import { showFacts } from '../terminal/facts.ts';
 import type { Output } from '../terminal/output.ts';
 import { factsOf } from './files.ts';
 
-/** `write` gets the temporary path, and may write the file more than once. */
+/** Saves a snapshot file atomically. `write` must create it at the temporary path that it is given. */
 export async function saveAs(
   out: Output,
   name: string,
@@ -32,7 +32,7 @@ export async function saveAs(
   }
 }
 
-/** Follows links to the file. Refuses to replace a device or a pipe, which others may use. */
+/** Returns the path to write, with symbolic links resolved. Refuses to replace anything but a regular file. */
 async function placeFor(file: string): Promise<string> {
   const found = await lstat(file).catch((cause: NodeJS.ErrnoException) => {
     if (cause.code === 'ENOENT') return null;
@@ -61,7 +61,7 @@ export async function create(file: string): Promise<FileHandle> {
   });
 }
 
-/** Resolves when the data is durable. Rejects with IO_FAILED, or with the error of `pieces`. */
+/** Writes all pieces to the file and syncs it. Rejects with IO_FAILED, or with the error of `pieces`. */
 export async function writeAll(target: FileHandle, pieces: AsyncIterable<unknown>): Promise<void> {
   for await (const piece of pieces) {
     if (piece instanceof Uint8Array) await target.writeFile(piece).catch(notWritten);

@@ -15,12 +15,12 @@ export interface Schedule {
   readonly keep: number;
 }
 
-/** The pause after a failure. It doubles up to the interval, because an attempt may transfer the whole state. */
+/** Delay after a first failed save. It doubles up to the save interval, because each attempt may transfer all data. */
 const RETRY_MS = 30_000;
 
 /**
- * Resolves when it is interrupted. Rejects only if the folder cannot be used at the start. Every later failure is
- * reported once for each error code, and tried again until a snapshot is saved.
+ * Saves snapshots until it is interrupted. Rejects only if the folder cannot be used at the start. Later failures are
+ * retried, and reported once for each error code.
  */
 export async function saveRegularly(
   out: Output,
@@ -29,7 +29,8 @@ export async function saveRegularly(
   { everyMs, keep }: Schedule,
 ): Promise<void> {
   const { interrupt } = options;
-  // After a restart the command continues the schedule. A date in the future was made with a wrong clock.
+  // Continue the schedule from the newest file in the folder. If its date is in the future, a clock was wrong: save
+  // now.
   const ageMs = Date.now() - (await newestIn(folder));
   let waitMs = ageMs >= 0 && ageMs < everyMs ? everyMs - ageMs : 0;
   let retryMs = RETRY_MS;
@@ -64,13 +65,15 @@ export async function saveRegularly(
   }
 }
 
-/** Returns false if it was interrupted. */
+/** Waits for `ms` milliseconds. Returns false if the signal has aborted. */
 async function passed(ms: number, signal: AbortSignal): Promise<boolean> {
   await pause(ms, undefined, { signal }).catch(() => {});
   return !signal.aborted;
 }
 
-/** A system error, such as a folder that is gone, is no fault in Quorate. */
+/**
+ * Converts a system error, such as a missing folder, to IO_FAILED, so that it is not reported as a bug with a stack.
+ */
 function withoutStack(error: unknown): QuorateError {
   const isOfSystem = error instanceof Error && 'syscall' in error;
   return isOfSystem ? new QuorateError('IO_FAILED', error.message, { cause: error }) : toQuorateError(error);

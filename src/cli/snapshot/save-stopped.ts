@@ -66,7 +66,8 @@ function hintFor(code: ErrorCode, data: string): string | null {
 }
 
 /**
- * Describes what the snapshot contains and what may be missing. Afterwards no other source may have this information.
+ * Returns a text for the operator about what the snapshot contains and what may be missing. The snapshot file itself
+ * does not record this.
  */
 function whatIsInIt({ nodeId, machine, origin, committedIndex, passedOver }: LastCopy): string {
   const { last, membership } = origin;
@@ -99,7 +100,7 @@ async function* interruptible(
 }
 
 async function isWithin(folder: string, file: string): Promise<boolean> {
-  // If a path does not exist, the code that needs it reports that.
+  // A missing path is compared as it is. The code that opens it later reports the error.
   const [outer, inner] = await Promise.all(
     [folder, path.dirname(file)].map((each) => realpath(each).catch(() => path.resolve(each))),
   );

@@ -10,7 +10,7 @@ import { create, saveAs } from './new-file.ts';
 export interface SaveOptions {
   readonly file: string;
   readonly reach: Reach;
-  /** How long a node may send nothing. */
+  /** Timeout for each node's status, and idle timeout of the download. */
   readonly timeoutMs: number;
   readonly interrupt: AbortSignal;
 }

@@ -11,15 +11,15 @@ import { openBackup } from '../../server/backups/read-backup.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 
 const NAME = /^quorate-(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-(\d\d)-(\d{3}Z)\.snapshot$/;
-/** What a killed process leaves. */
+/** Matches the temporary file that remains when the process is killed during a save. */
 const UNFINISHED = /^(quorate-.+\.snapshot)\.[0-9a-f]{8}\.new$/;
 
-/** `date` is in milliseconds since 1970. */
+/** Returns the file name for a snapshot that begins at `date`, in milliseconds since 1970. */
 export function scheduledName(date: number): string {
   return `quorate-${new Date(date).toISOString().replaceAll(/[:.]/g, '-')}.snapshot`;
 }
 
-/** Milliseconds since 1970; NaN if the command gave no file this name. */
+/** Returns the time in a scheduled file's name, in milliseconds since 1970; NaN for any other name. */
 export function scheduledAt(name: string): number {
   const [, day = '', hour = '', minute = '', second = '', rest = ''] = NAME.exec(name) ?? [];
   return Date.parse(`${day}${hour}:${minute}:${second}.${rest}`);
@@ -64,7 +64,7 @@ function isScheduled(name: string): boolean {
   return !Number.isNaN(scheduledAt(name));
 }
 
-/** Returns null if the file is damaged, or of another version. */
+/** Returns the cluster id in a snapshot file; null if the file is damaged or has an unknown format. */
 async function clusterOf(file: string): Promise<string | null> {
   try {
     await using backup = await openBackup(file);

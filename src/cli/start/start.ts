@@ -36,7 +36,7 @@ export async function start(input: SettingsInput, io: Io, options: StartOptions)
   }
 }
 
-/** The system would end the process under load. */
+/** Refuses to start with too little memory, because the kernel would kill the process under load. */
 function refuseLittleMemory({ memoryBytes, limits: { valueBytesMax } }: NodeSettings): void {
   const neededBytes = smallestMemoryFor(valueBytesMax);
   if (memoryBytes >= neededBytes) return;
@@ -53,14 +53,14 @@ async function run(settings: NodeSettings, io: Io, options: StartOptions): Promi
   const log = loggerFor(settings);
   warn(settings, log);
   outliveReaders(io, log);
-  // From here on signals are handled, even during the start.
+  // Install the signal handlers before the node starts, so that a signal during startup also stops it gracefully.
   using stopping = new Stopping({ heedsHangup: hangupHeeder(log) });
-  // Loaded after the settings are checked, so that mistakes in them are reported at once.
+  // The server code is imported only now, so that errors in the settings are reported without waiting for it to load.
   const { startNode } = await import('../../server/index.ts');
   const node = await startNode(settings, { log });
   log.info({ ...addressesOf(node), waitingFor: node.status().waitingFor }, 'listening');
   const readying = node.ready.then(() => sayReady(node, io));
-  // If the node fails before it is ready, `failed` reports it.
+  // Avoid an unhandled rejection: if the node fails before it is ready, `node.failed` reports the error.
   readying.catch(() => {});
   const ending = await Promise.race([stopping.asked, node.failed, readying.then(() => node.failed)]);
   if (QuorateError.is(ending)) throw ending;
@@ -76,11 +76,12 @@ function sayReady(node: RunningNode, io: Io): void {
 }
 
 /**
- * SIGHUP normally means that the terminal was closed. Without a terminal it has another meaning, such as log rotation,
- * so it is ignored. This also restores the effect of nohup, which Node.js cancels when it starts.
+ * Returns a function that says whether SIGHUP stops the node: only if the node was started on a terminal. Without a
+ * terminal SIGHUP has another meaning, such as log rotation. This also makes nohup work, whose ignoring of SIGHUP
+ * Node.js resets at startup.
  */
 function hangupHeeder(log: Logger): () => boolean {
-  // Determined now, because a terminal that was closed is no longer recognised as one.
+  // Check now, because `isatty` returns false once the terminal has been closed.
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
   return () => {
     if (!hasTerminal)
@@ -90,8 +91,8 @@ function hangupHeeder(log: Logger): () => boolean {
 }
 
 /**
- * The reader of the ready line may be gone, or the disk with its file full. Other commands end then (main.ts), but a
- * node continues.
+ * Keeps the node running if standard output cannot be written, as with a closed pipe or a full disk. This replaces the
+ * handler in main.ts, which would end the process.
  */
 function outliveReaders({ stdout }: Io, log: Logger): void {
   stdout.removeAllListeners('error');
@@ -105,12 +106,12 @@ function addressesOf({ clientAddress, peerAddress }: RunningNode): {
   return { client: formatEndpoint(clientAddress), peer: formatEndpoint(peerAddress) };
 }
 
-/** The limit for log lines that could not be written yet. */
+/** Most bytes of log lines that are buffered while standard error cannot be written. */
 const UNWRITTEN_BYTES_MAX = 1024 * 1024;
 
 /**
- * Writes synchronously, because the last line before a crash matters most. Lines that cannot be written, for example
- * because the disk is full, are tried again with the next line. The node continues in any case.
+ * Creates the logger. It writes synchronously, so that the last line before a crash is not lost. Lines that cannot be
+ * written, for example on a full disk, are retried with the next line and never stop the node.
  */
 function loggerFor({ id, logLevel }: NodeSettings): Logger {
   const options = {
@@ -140,8 +141,8 @@ function warn(settings: NodeSettings, log: Logger): void {
 }
 
 /**
- * The parent never writes to the pipe, so the pipe closes only when the parent ends. Then this process exits without
- * handing over leadership, because the other nodes of a demo end too.
+ * Exits when the parent process ends, which closes the pipe on file descriptor 3. Leadership is not handed over,
+ * because this is for `quorate demo`, whose other nodes exit too.
  */
 function dieWithParent(): void {
   const pipe = new Socket({ fd: 3, readable: true, writable: false });

@@ -10,14 +10,19 @@ import { formatEndpoint, type QuorateError } from '../../server/cli-exports.ts';
 import { shellWord } from '../terminal/bytes-text.ts';
 import { withHint } from '../terminal/failure.ts';
 
-/** Adds the hint to errors about lost data, and returns other errors unchanged. */
+/**
+ * Adds recovery commands as a hint to errors about lost data or missing certificates. Returns other errors unchanged.
+ */
 export function withWayBack(error: QuorateError, settings: NodeSettings, line: string): QuorateError {
   const isLost = error.code === 'CORRUPT' || error.code === 'RECOVERING';
   if (isLost) return withHint(error, wayBack(settings, line));
   return error.details.hint === CERTS_HINT ? withHint(error, certsCommand(settings)) : error;
 }
 
-/** The CA's folder must exist. Without it the command would create another CA, which the other nodes do not know. */
+/**
+ * Returns a hint with the command that issues this node's certificate. It must run where the cluster's `ca.key` is;
+ * elsewhere it would create a new CA that the other nodes do not trust.
+ */
 function certsCommand({ id, peers, tls = null }: NodeSettings): string {
   const own = peers.filter((peer) => peer.id === id).map((peer) => `${id}=${formatEndpoint(peer.address)}`);
   const isMadeThere = tls !== null && path.basename(tls) === id;

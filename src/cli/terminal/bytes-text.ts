@@ -1,7 +1,7 @@
 /** Shows bytes to people and programs. Keys and values need not be text. */
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Returns null if the bytes are not valid UTF-8. */
+/** Decodes the bytes as UTF-8. Returns null if they are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | null {
   try {
     return strictUtf8.decode(bytes);
@@ -18,22 +18,22 @@ export function jsonOf(bytes: Uint8Array): string | { readonly b64: string } {
 /** Characters that move the cursor, colour the screen or change the direction of the text. */
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** Returns the bytes as text for one line of a terminal. Stored data cannot move the cursor or colour the screen. */
+/** Formats bytes for one line of a terminal: control characters are escaped, and invalid UTF-8 is shown as base64. */
 export function cellOf(bytes: Uint8Array): string {
   const text = textOf(bytes);
   if (text === null) return `b64:${Buffer.from(bytes).toString('base64')}`;
   return text.replace(UNSEEN, escaped);
 }
 
-/** The same for text of several lines. What a node reports may contain text from others. */
+/** Escapes control characters except line breaks. Used for error messages, which may quote text from other clients. */
 export function linesOf(text: string): string {
   return text.replace(UNSEEN, (character) => (character === '\n' ? character : escaped(character)));
 }
 
-/** A colour or weight that this command added itself (`paint` in failure.ts). */
+/** Matches an ANSI style sequence, as `paint` in failure.ts adds for colours and bold text. */
 const STYLE = new RegExp(`(${String.fromCharCode(0x1b)}\\[\\d+m)`, 'u');
 
-/** Removes everything that moves the cursor from a line before it is printed, wherever its cells came from. */
+/** Escapes all control characters in a line except ANSI style sequences, so that it cannot move the cursor. */
 export function styledLine(text: string): string {
   return text
     .split(STYLE)

@@ -1,4 +1,4 @@
-/** The sessions, leases or fences of one caller. There may be thousands. */
+/** Filters and removes the sessions, leases or fences of one caller, of which there may be thousands. */
 
 /** Returns the rows of the caller, or all rows if none is given. */
 export async function* ofCaller<Row extends { readonly caller: string }>(
@@ -10,7 +10,9 @@ export async function* ofCaller<Row extends { readonly caller: string }>(
 
 const AT_ONCE = 64;
 
-/** Ends each of the rows, and returns how many still existed. */
+/**
+ * Calls `end` for each row, `AT_ONCE` at a time. Returns how many calls returned true, meaning that the row existed.
+ */
 export async function endAll<Row>(
   rows: AsyncIterable<Row>,
   end: (row: Row) => Promise<boolean>,

@@ -1,6 +1,6 @@
 /**
- * Node.js resets the terminal when a process ends, and aborts if the terminal was closed meanwhile. A node that stopped
- * normally would then look as if it had crashed. Node.js skips descriptors that are closed, so this closes them first.
+ * Avoids a crash at exit after the terminal was closed. Node.js resets the terminal at exit and aborts if that fails,
+ * so a node that stopped normally would seem to have crashed. Node.js skips closed descriptors, so this closes them.
  */
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';

@@ -24,7 +24,7 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   FENCED: EXIT.conflict,
   LEASE_EXISTS: EXIT.conflict,
   RESOLVED_NEVER: EXIT.conflict,
-  // The node's data directory is not the one that joined the cluster. Starting it again does not help.
+  // Another process has replaced this node in the cluster, so restarting it does not help.
   INCARNATION_FENCED: EXIT.conflict,
   EPOCH_FENCED: EXIT.conflict,
   INVALID_ARGUMENT: EXIT.usage,
@@ -51,14 +51,14 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   ABORTED: EXIT.interrupted,
 };
 
-/** The call may have taken effect, so a script must check before it tries again. */
+/** With outcome `unknown`, these errors exit with `EXIT.unknown`: a script must check the result before it retries. */
 const MAY_HAVE_APPLIED: ReadonlySet<ErrorCode> = new Set([
   'TIMEOUT',
   'UNAVAILABLE',
   'NO_QUORUM',
   'SHUTTING_DOWN',
   'FRAME_INVALID',
-  // Whether the call took effect is no longer known.
+  // With these three errors, the cluster can no longer tell whether the write took effect.
   'SESSION_EXPIRED',
   'SESSION_NOT_OWNED',
   'SEQUENCE_ACKNOWLEDGED',

@@ -5,8 +5,8 @@ import { jsonText, linesOf } from './bytes-text.ts';
 import type { OutputStream } from './io.ts';
 
 /**
- * Returns `error[CODE]: …` with a hint, or the same as one line of JSON. `endpoints` is the flag's value: the commands
- * in the hint need it to reach the same cluster.
+ * Formats an error as `error[CODE]: …` with a hint, or as one line of JSON. `endpoints` is the value of `--endpoints`,
+ * which is repeated in a suggested command so that it reaches the same cluster.
  */
 export function describeFailure(
   error: QuorateError,
@@ -27,8 +27,8 @@ export function describeFailure(
 }
 
 /**
- * If the outcome of a write is unknown, the hint is how to look it up. That is more useful than advice about the
- * connection.
+ * Returns the hint for an error. For a write with an unknown outcome, the hint is the `quorate resolve` command, which
+ * is more useful than advice about the connection.
  */
 function hintOf(
   { code, details: { operation, hint } }: QuorateError,
@@ -62,7 +62,7 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   INTERNAL: 'this is a bug in Quorate; please report it with the lines above',
 };
 
-/** The SDK's hints are for programs. This replaces them by flags. */
+/** Replaces the SDK's hint for UNAVAILABLE with one that names the flags of the command line. */
 export function advisedHere(thrown: unknown): unknown {
   const isUnreachable = QuorateError.is(thrown) && thrown.code === 'UNAVAILABLE';
   return isUnreachable ? withHint(thrown, IS_IT_RUNNING) : thrown;

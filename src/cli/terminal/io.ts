@@ -7,9 +7,9 @@ export interface Io {
     readonly fd?: number;
     setRawMode?(isRaw: boolean): unknown;
   };
-  /** For results only. */
+  /** Standard output, for results only. */
   readonly stdout: OutputStream;
-  /** For everything else. */
+  /** Standard error, for errors, progress and all other messages. */
   readonly stderr: OutputStream;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
@@ -20,7 +20,7 @@ export type OutputStream = Writable & {
   readonly rows?: number;
 };
 
-/** Waits until a slow reader has taken enough, so that output does not collect in memory. */
+/** Writes a chunk and respects backpressure: waits for `drain`, so that output does not pile up in memory. */
 export async function write(stream: Writable, chunk: string | Uint8Array): Promise<void> {
   if (stream.write(chunk) || stream.destroyed) return;
   await new Promise<void>((resolve) => {
@@ -35,8 +35,8 @@ export async function write(stream: Writable, chunk: string | Uint8Array): Promi
 }
 
 /**
- * Waits until the reader has everything, but at most `withinMs`. When a process ends, Node.js discards what did not fit
- * into a pipe.
+ * Waits until the stream's buffer is flushed, for at most `withinMs`. At exit, Node.js discards buffered output that
+ * did not fit into a pipe.
  */
 export async function delivered(stream: Writable, withinMs: number): Promise<void> {
   if (stream.writableLength === 0 || stream.destroyed) return;

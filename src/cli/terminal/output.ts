@@ -9,7 +9,7 @@ import { columnWidths, tableLine } from './table.ts';
 export const FORMATS = ['table', 'json', 'raw'] as const;
 export type OutputFormat = (typeof FORMATS)[number];
 
-/** One result in all three forms. */
+/** One result in each of the three output formats: JSON, raw and table. */
 export interface Shown {
   readonly json: unknown;
   readonly raw: string | Uint8Array;
@@ -20,13 +20,13 @@ export interface Shown {
 export interface OutputOptions {
   readonly format: OutputFormat;
   readonly color: boolean;
-  /** Adds a line break after each raw result. Without it a value is printed exactly as it is stored. */
+  /** Whether `one` adds a line break after raw bytes. If false, a value is printed exactly as it is stored. */
   readonly lines: boolean;
 }
 
 /** How many rows are read before the first one is printed, to find the widths of the columns. */
 const ROWS_AHEAD = 200;
-/** Fewer rows are read if they have this many characters. */
+/** Buffered rows are also printed as soon as they have this many characters in total. */
 const AHEAD_CHARACTERS = 1024 * 1024;
 
 export class Output {

@@ -5,7 +5,7 @@ const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
 
 const unread = new AbortController();
 
-/** Aborts when nothing reads standard output any more, as in `scan | head`. Then output need not be produced. */
+/** Aborts when standard output has lost its reader, as in `scan | head`, so that commands can stop producing output. */
 export const nobodyReads: AbortSignal = unread.signal;
 
 export function stopPrinting(): void {
@@ -13,15 +13,15 @@ export function stopPrinting(): void {
 }
 
 export interface StoppingOptions {
-  /** Called if the process ends before this object is disposed of. */
+  /** Synchronous cleanup that runs if the process exits before the `Stopping` is disposed of. */
   readonly atOnce?: () => void;
   /** Whether SIGHUP counts as a request to stop. */
   readonly heedsHangup?: () => boolean;
 }
 
 /**
- * Turns signals into a request to stop. A reader that closes its pipe counts as one too. A second SIGTERM or SIGINT
- * ends the process at once. A second SIGHUP does not, because closing a terminal may send two.
+ * Turns SIGTERM, SIGINT, SIGHUP and a closed standard output into a request to stop gracefully. A second SIGTERM or
+ * SIGINT ends the process at once. A second SIGHUP does not, because closing a terminal may send two.
  */
 export class Stopping implements Disposable {
   /** Resolves with the first signal, or with SIGPIPE if nothing reads the output any more. */

@@ -4,9 +4,9 @@ import stringWidth from 'string-width';
 import { styledLine } from './bytes-text.ts';
 
 const GAP = '  ';
-/** A cell is never cut to less than this. */
+/** A column is never narrowed to fewer characters than this. */
 const CELL_MIN = 12;
-/** If the output has no width, cells are padded to at most this width. Longer ones shift the rest of their line. */
+/** Most padding width of a column when the output is not a terminal. A longer cell shifts the rest of its line. */
 const FILLED_MAX = 100;
 
 export function columnWidths(
@@ -52,7 +52,7 @@ function shrunk(widths: number[], width: number): number[] {
   return widths;
 }
 
-/** Cells are cut only if the line must fit into a width. */
+/** Formats one table row, padding each cell to its column's width. Longer cells are cut only if `width` is finite. */
 export function tableLine(
   cells: readonly string[],
   widths: readonly number[],
@@ -71,10 +71,10 @@ export function tableLine(
     .trimEnd();
 }
 
-/** What a reader takes for one character may be several code points, such as a flag. */
+/** Splits text into graphemes, so that a character of several code points, such as a flag, is never cut in two. */
 const characters = new Intl.Segmenter();
 
-/** Shortens a cell without colours to `room`, with an ellipsis at the end. */
+/** Removes a cell's colours and shortens it to `room` terminal columns, with an ellipsis at the end. */
 function cut(cell: string, room: number): string {
   let kept = '';
   let used = 0;

@@ -5,7 +5,7 @@ import { callFlag, duration, wholeNumber } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
 const EVERY_MS = 1_000;
-/** A node that does not answer within this time is shown as down. All others wait for it. */
+/** A node that does not answer within this time is shown as down. Each refresh waits for the slowest node. */
 const NODE_TIMEOUT_MS = 1_000;
 
 interface TopFlags {

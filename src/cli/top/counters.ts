@@ -1,10 +1,10 @@
 /** Reads a node's counters from `/metrics`, and calculates rates from two readings. */
 
-/** The number of requests that took at most so many milliseconds, by the upper limit of the bucket. */
+/** A cumulative histogram: maps a bucket's upper bound in milliseconds to the number of requests within that bound. */
 type Buckets = ReadonlyMap<number, number>;
 
 export interface Counters {
-  /** When the counters were read, by the clock of this process. */
+  /** When the counters were read, in monotonic milliseconds of this process. */
   readonly atMs: number;
   readonly reads: Buckets;
   readonly writes: Buckets;
@@ -45,7 +45,7 @@ export function countersIn(metrics: string, atMs: number): Counters {
   };
 }
 
-/** If the node was restarted in between, its counters began again at 0. */
+/** Computes rates from two readings. Request counts that have decreased mean a restart, and are counted from 0. */
 export function ratesBetween(before: Counters, now: Counters): Rates {
   const seconds = (now.atMs - before.atMs) / 1_000;
   const reads = grown(before.reads, now.reads);

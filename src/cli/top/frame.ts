@@ -80,7 +80,7 @@ function text(figure: number | null | undefined): string {
   return figure === null || figure === undefined ? '-' : String(Math.round(figure));
 }
 
-/** Durations are counted in buckets with upper limits of 1, 2, 5, 10 and so on. */
+/** Formats a latency as `≤5`, because it is known only as the upper bound of a histogram bucket. */
 function atMost(ms: number | null | undefined): string {
   if (ms === null || ms === undefined) return '-';
   return ms === Number.POSITIVE_INFINITY ? '>10000' : `≤${ms}`;

@@ -10,7 +10,7 @@ export interface Look {
   readonly counters: ReadonlyMap<string, Counters>;
 }
 
-/** `homes` maps addresses to node ids, so that a node that no longer answers still has its name. */
+/** Reads the status and metrics of all nodes. `homes` maps addresses to node ids, to name nodes that do not answer. */
 export async function lookAt(
   reach: Reach,
   timeoutMs: number,
@@ -32,7 +32,7 @@ async function countersAt(reach: Reach, client: string, timeoutMs: number): Prom
     const metrics = await bodyOf(reach, client, '/metrics', AbortSignal.timeout(timeoutMs));
     return countersIn(metrics, performance.now());
   } catch {
-    // The node ended after it sent its status. The next reading shows that.
+    // Show no metrics for this node. If it has stopped since it sent its status, the next reading shows that.
     return null;
   }
 }
@@ -40,14 +40,14 @@ async function countersAt(reach: Reach, client: string, timeoutMs: number): Prom
 export interface NodeFigures {
   readonly id: string;
   readonly client: string;
-  /** The same value as in `quorate status`. */
+  /** The node's role or phase, as in the STATE column of `quorate status`. */
   readonly state: string;
   readonly hasVote: boolean;
   /** The number of committed entries that the node has not applied; null if it does not answer. */
   readonly lag: number | null;
-  /** null until there are two readings. */
+  /** The node's request rates and latencies; null until there are two readings of its metrics. */
   readonly rates: Rates | null;
-  /** The median of the last minute; null if there were no syncs. */
+  /** The median duration of log syncs in the last minute; null if there were none. */
   readonly syncMs: number | null;
   readonly memoryBytes: number | null;
 }
@@ -68,7 +68,7 @@ export interface Figures {
   readonly readsPerSecond: number;
   readonly writesPerSecond: number;
   readonly nodes: readonly NodeFigures[];
-  /** The newest first. */
+  /** The latest changes of leader, newest first. */
   readonly leaderChanges: readonly LeaderChange[];
 }
 
@@ -127,8 +127,8 @@ function nodeFigures(
 }
 
 /**
- * A node that has just started knows only the last change. If nodes report different times without a leader, the
- * longest one counts.
+ * Merges the leader changes that the nodes report, since a node that has just started knows only the last one. If they
+ * differ in how long there was no leader, the longest time is used.
  */
 function changesIn(nodes: readonly NodeReport[]): readonly LeaderChange[] {
   const byTerm = new Map<number, LeaderChange>();

@@ -18,7 +18,7 @@ export class Screen {
     this.#stream = stream;
   }
 
-  /** Overwrites the previous content, to avoid flickering. Lines below the edge are left out. */
+  /** Draws over the previous content instead of clearing it, to avoid flicker. Lines that do not fit are left out. */
   draw(lines: readonly string[]): void {
     const enter = this.#isOurs ? '' : ENTER;
     this.#isOurs = true;

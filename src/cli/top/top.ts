@@ -15,21 +15,24 @@ import { Screen } from './screen.ts';
 
 export interface TopOptions {
   readonly reach: Reach;
-  /** The timeout for each node. One that does not answer delays the whole reading. */
+  /** The timeout for each node. A node that does not answer delays the whole reading by this much. */
   readonly timeoutMs: number;
-  /** The timeout for the first reading. */
+  /** The longer timeout with which the first reading is retried if no node has answered. */
   readonly patienceMs: number;
   readonly everyMs: number;
   readonly looksMax: number;
 }
 
-/** `atOnce` also shows the first reading, which has no rates yet. Programs would take missing rates for 0. */
+/**
+ * How readings are shown. `atOnce` also shows the first reading, which has no rates yet; it is false for scripts, which
+ * would take missing rates for 0.
+ */
 interface Show {
   readonly atOnce: boolean;
   readonly show: (figures: Figures) => void | Promise<void>;
 }
 
-/** Rates need two readings, so the second one follows soon. */
+/** Delay between the first two readings. It is short because rates cannot be shown before the second reading. */
 const FIRST_RATES_MS = 250;
 
 export async function top(io: Io, out: Output, options: TopOptions): Promise<ExitCode> {

@@ -3,7 +3,7 @@ import { addClientFlags, readClientFlags } from '../command/client-session.ts';
 import { callFlag } from '../command/flags.ts';
 import type { Io } from '../terminal/io.ts';
 
-/** A running node answers at once. */
+/** Longest wait for one node's status. It is short because a running node answers at once. */
 const NODE_TIMEOUT_MS = 2_000;
 
 export function addTransfer(parent: Command, io: Io): Command {

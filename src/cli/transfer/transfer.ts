@@ -9,7 +9,7 @@ import type { Reach } from '../cluster/reach.ts';
 
 const answerSchema = v.looseObject({ leader: v.string(), term: v.number(), leaderlessMs: v.number() });
 
-/** If `to` is undefined, the leader chooses. */
+/** Asks the leader to hand over to node `to`, and prints the result. Without `to`, the leader chooses its successor. */
 export async function transferLeadership(
   out: Output,
   reach: Reach,
@@ -19,7 +19,7 @@ export async function transferLeadership(
 ): Promise<void> {
   const previous = leaderOf(report);
   const target = report.nodes.find(({ id }) => id === to)?.status ?? null;
-  // Only the node itself knows that its state is wrong. It still votes and acknowledges, so the leader would accept it.
+  // Refuse a target that is not serving. It may still vote and acknowledge entries, so the leader would accept it.
   if (target !== null && target.phase !== 'serving')
     throw new QuorateError('TRANSFER_REFUSED', `${to} is ${target.phase}: ${target.waitingFor}`);
   const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`;
@@ -36,7 +36,7 @@ export async function transferLeadership(
   });
 }
 
-/** Throws UNAVAILABLE or NO_QUORUM. */
+/** Returns the leader. Throws NO_QUORUM if there is none, and UNAVAILABLE if this machine cannot reach it. */
 export function leaderOf(report: ClusterReport): { readonly id: string; readonly client: string } {
   const leader = report.nodes.find(({ id }) => id === report.leader);
   if (leader !== undefined) return leader;

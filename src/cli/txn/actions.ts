@@ -26,7 +26,7 @@ export async function doTxn(db: Db, out: Output, written: Uint8Array): Promise<v
   }
 }
 
-/** If `revision` is undefined, this deletes all history. */
+/** Discards the history before `revision`, or all history if `revision` is undefined. */
 export async function compact(db: Db, out: Output, revision: number | undefined): Promise<void> {
   const result = await (revision === undefined ? compactAll(db) : db.compact(revision));
   const { floor } = result;
@@ -36,10 +36,10 @@ export async function compact(db: Db, out: Output, revision: number | undefined)
 
 async function compactAll(db: Db): Promise<CompactResult> {
   const { revision } = await db.txn({ do: [] });
-  // The value that the last change replaced is history too.
+  // Go one past the current revision, so that the value that the last change replaced is discarded too.
   const floor = revision + 1;
   return await db.compact(floor).catch((error: unknown) => {
-    // The history was already deleted up to there.
+    // COMPACTED means that the history is already discarded up to `floor`, which counts as success.
     if (QuorateError.is(error) && error.code === 'COMPACTED') return { floor, revision };
     throw error;
   });
@@ -56,7 +56,7 @@ export async function resolve(db: Db, out: Output, operation: string): Promise<v
   await out.one({ json: { outcome, revision }, raw: String(revision), cells });
 }
 
-/** The SDK checks every name and type in it. */
+/** Parses a transaction from JSON. Its fields are not validated here, because the SDK checks every name and type. */
 function txnOf(written: Uint8Array): Txn {
   const text = textOf(written);
   if (text === null) {
@@ -74,14 +74,14 @@ function txnOf(written: Uint8Array): Txn {
   }
 }
 
-/** Converts what JSON has no type for: bytes, 64-bit numbers, and tickets in the form of `put --fence`. */
+/** A JSON reviver for the values that JSON has no type for: bytes, 64-bit integers, and fences given as ticket keys. */
 function revived(name: string, value: unknown): unknown {
   if (name === 'fence' && typeof value === 'string') return fenceOf(value);
   if (name === 'by' || name === 'lease') return integerOf(value);
   return typeof value === 'object' && value !== null && 'b64' in value ? bytesOf(value) : value;
 }
 
-/** Buffer ignores characters that are not base64, and would return other bytes. */
+/** Decodes `{"b64": …}` strictly. `Buffer.from` alone would skip invalid characters and return the wrong bytes. */
 function bytesOf({ b64, ...more }: { readonly b64: unknown }): Uint8Array {
   const bytes = Buffer.from(typeof b64 === 'string' ? b64 : '', 'base64');
   if (bytes.toString('base64') === b64 && Object.keys(more).length === 0) return new Uint8Array(bytes);
@@ -119,7 +119,7 @@ function jsonOfResult(result: Result): unknown {
   return previous === undefined ? { revision } : { revision, previous: entryJson(previous) };
 }
 
-/** `Array.isArray` does not keep the type of a readonly array. */
+/** A type guard for array results, because `Array.isArray` does not narrow to a readonly array. */
 function isList(result: Result): result is Extract<Result, readonly unknown[]> {
   return Array.isArray(result);
 }
