@@ -1,14 +1,14 @@
-/** The number of requests and their latency as charts. Dragging over one of them zooms in, and a double click shows all again. */
+/** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
 import type { Span, Timeline } from './timeline-view.ts';
 import { count, milliseconds, roundUp } from './words.ts';
 
 const HEIGHT = 130;
-/** Charts with the same key have a common cursor. */
+/** The uPlot sync key. Charts with the same key share their cursor. */
 const CURSOR = 'past';
-/** Without a cursor the legend shows the average of the last steps. */
+/** While the cursor is outside the chart, the legend shows the average of this many latest data points. */
 const NOW_STEPS = 5;
-/** The axis for latencies is logarithmic. */
+/** The range of the logarithmic latency axis, in milliseconds. */
 const LATENCY_MS = [1, 10_000] as const;
 
 interface Look {
@@ -16,7 +16,7 @@ interface Look {
   readonly lines: readonly [string, string];
   readonly text: (value: number) => string;
   readonly scale: uPlot.Scale;
-  /** The labelled values; chosen by uPlot if missing. */
+  /** The values at which the y axis is labelled; uPlot chooses them by default. */
   readonly splits?: number[];
 }
 
@@ -30,7 +30,7 @@ const LATENCIES: Look = {
   title: 'Time to answer',
   lines: ['half within', '99 of 100 within'],
   text: milliseconds,
-  // uPlot declares this enumeration and does not contain it.
+  // `distr: 3` is a logarithmic scale. uPlot declares an enum for it, but does not export it at run time.
   // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
   scale: { distr: 3, range: [...LATENCY_MS] },
   splits: [1, 10, 100, 1_000, 10_000],
@@ -41,10 +41,10 @@ export class Charts {
   readonly #latencies: uPlot;
   readonly #changed: () => void;
   #changes: readonly number[] = [];
-  /** The part of the time axis that the reader selected. */
+  /** The part of the time axis that the user has zoomed into; null if the whole axis is shown. */
   #zoom: Span | null = null;
 
-  /** `changed` is called when the reader has selected another part of the time axis. */
+  /** `changed` is called when the user zooms in or resets the zoom. */
   constructor(parent: HTMLElement, changed: () => void) {
     this.#changed = changed;
     this.#rates = this.#chart(parent, RATES);
@@ -54,7 +54,7 @@ export class Charts {
     }).observe(parent);
   }
 
-  /** Returns the part of the time axis that is visible. */
+  /** Draws the timeline, and returns the part of the time axis that is visible. */
   show({ span, times, rates, latencies, changes }: Timeline): Span {
     this.#changes = changes;
     if (this.#zoom !== null && this.#zoom.from < span.from) this.#zoom = null;
@@ -68,7 +68,7 @@ export class Charts {
     ] as const) {
       chart.batch(() => {
         chart.setData([seconds, ...lines.map((line) => [...line])], false);
-        // The cursor stays where it is, over other values.
+        // Reset the legend, because the data moves under a resting cursor and the shown values would be stale.
         chart.setLegend({ idxs: [] }, false);
         chart.setScale('x', { min: secondsOf(shown.from), max: secondsOf(shown.to) });
       });
@@ -146,7 +146,7 @@ export class Charts {
     return null;
   }
 
-  /** A dashed line for each change of the leader. */
+  /** Draws a dashed vertical line at each change of leader. */
   #drawChanges(chart: uPlot): void {
     const { ctx, bbox, scales } = chart;
     ctx.save();
@@ -164,7 +164,7 @@ export class Charts {
   }
 }
 
-/** From the page's clock to seconds since 1970, which the time axis shows. */
+/** Converts a `performance.now()` time to seconds since 1970, the unit of the time axis. */
 function secondsOf(at: number): number {
   return (performance.timeOrigin + at) / 1_000;
 }
@@ -173,12 +173,12 @@ function clockOf(second: number): string {
   return new Date(1_000 * second).toLocaleTimeString();
 }
 
-/** Read whenever it is used, because it changes with the reader's light and dark. */
+/** Returns a function that reads a CSS colour variable on each use, since it changes between light and dark mode. */
 function colour(name: string): () => string {
   return () => getComputedStyle(document.documentElement).getPropertyValue(name);
 }
 
-/** The width left of everything on the time axis, from the style sheet, in pixels. */
+/** Returns the width of the margin left of the time axis in pixels, from the CSS variable `--gutter`. */
 function gutter(): number {
   const root = getComputedStyle(document.documentElement);
   return Number.parseFloat(root.getPropertyValue('--gutter')) * Number.parseFloat(root.fontSize);

@@ -5,8 +5,8 @@
 import { isLinked, type MemberReport, type NodeReport } from './node-report.ts';
 
 /**
- * Why a node has not answered. `refusing` means that it runs but does not allow this page, and `locked` that it needs
- * another token.
+ * Why the page has no status from a node. `silent`: no response. `refusing`: the node runs but does not allow this
+ * page. `locked`: the node needs another access token.
  */
 export type Silence = 'silent' | 'refusing' | 'locked';
 
@@ -14,15 +14,18 @@ export interface Member extends Pick<MemberReport, 'role'> {
   readonly id: string;
   /** HOST:PORT for clients; empty while it is unknown. */
   readonly address: string;
-  /** The last report, however old. */
+  /** The latest status from this member, however old; null if it has never answered. */
   readonly report: NodeReport | null;
-  /** `hidden` means that it runs but the page cannot read its answers. `unknown` means that it has not answered yet. */
+  /** `hidden`: the member runs, but the page cannot read its status. `unknown`: its first answer is still pending. */
   readonly condition: 'answers' | 'hidden' | 'down' | 'unknown';
-  /** Since when the page has seen this condition. */
+  /** When the member last began or stopped answering, by the page's clock. */
   readonly since: number;
-  /** The nodes that answer and are connected to it. */
+  /** The ids of the answering nodes that are connected to this member. */
   readonly linkedBy: readonly string[];
-  /** The number of committed entries that it lacked in both of its last reports, without those of the last moment. */
+  /**
+   * How many committed entries the member had not applied in both of its last two reports. Entries that were committed
+   * within `ON_THE_WAY_MS` do not count.
+   */
   readonly behind: number;
 }
 
@@ -34,11 +37,13 @@ interface Contact {
   misses: number;
   lacked: number;
   behind: number;
-  /** When it last began to answer, or stopped. */
+  /** When the node last began or stopped answering, by the page's clock. */
   since: number;
 }
 
-/** Nodes are asked one after another, and an entry is in transit for a moment. */
+/**
+ * Entries committed within this time do not count as lag: replication takes a moment, and polls are not simultaneous.
+ */
 const ON_THE_WAY_MS = 500;
 const COMMITS_KEPT = 16;
 
@@ -53,12 +58,14 @@ export class Cluster {
     return this.#home;
   }
 
-  /** Why nothing is known yet, if the first request has already failed. */
+  /**
+   * Why the node that served the page has not given a first status; null if it has, or if no request has failed yet.
+   */
   get silence(): Silence | null {
     return this.#silence;
   }
 
-  /** The page's own node is asked at the address in the address bar, which may be a tunnel or a proxy. */
+  /** Records a status from the node that served the page, and thereby learns that node's id. */
   heardHome(report: NodeReport, now: number): void {
     this.#home = report.id;
     this.#silence = null;
@@ -80,7 +87,7 @@ export class Cluster {
     if (this.#commits.length > COMMITS_KEPT) this.#commits.shift();
   }
 
-  /** `id` is null for the page's own node until it has sent its id. */
+  /** Records a failed status request. `id` is null for the node that served the page, until its id is known. */
   missed(id: string | null, silence: Silence, now: number): void {
     if (id === null) {
       this.#silence = silence;
@@ -93,13 +100,15 @@ export class Cluster {
     contact.misses += 1;
   }
 
-  /** The nodes to ask, with their addresses. The page's own node has the address in the address bar. */
+  /**
+   * The ids and addresses of the other nodes to poll. The node that served the page is polled at the page's own URL.
+   */
   get addresses(): ReadonlyMap<string, string> {
     const known = this.members.filter(({ id, address }) => address !== '' && id !== this.#home);
     return new Map(known.map(({ id, address }) => [id, address]));
   }
 
-  /** Removed members are left out. */
+  /** The current members, sorted by id. */
   get members(): readonly Member[] {
     return this.#inForce
       .flatMap(({ id, role }) => {
@@ -139,11 +148,11 @@ export class Cluster {
     return { id, role, address, report, since, behind, linkedBy, condition: conditionOf() };
 
     function conditionOf(): Member['condition'] {
-      // A single missing answer means a busy node if other nodes are connected to it.
+      // One missed answer counts as a busy node, not as a failure, if other nodes are still connected to it.
       const isBusy = misses === 1 && linkedBy.length > 0;
       if ((silence === null || isBusy) && report !== null) return 'answers';
       if (silence === null && address !== '') return 'unknown';
-      // A node without a known address is not asked. Its neighbours show whether it runs.
+      // If the node is silent or has no known address, the other nodes' connections to it decide whether it runs.
       const isSilent = silence === 'silent' || silence === null;
       return linkedBy.length > 0 || !isSilent ? 'hidden' : 'down';
     }

@@ -1,7 +1,7 @@
 import type { Happening } from './happenings.ts';
 import { el, type Tree } from './tree.ts';
 
-/** `clock` formats a time in the reader's time zone. */
+/** Returns the list items for events. `clock` formats a time in the user's time zone. */
 export function happeningsView(
   happenings: readonly Happening[],
   clock: (at: number) => string,

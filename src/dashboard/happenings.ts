@@ -9,10 +9,10 @@ export interface Happening {
   readonly text: string;
 }
 
-/** Nodes notice the same event within this time. */
+/** Reports with the same subject within this time are treated as one event. */
 const SAME_MOMENT_MS = 2_000;
 
-/** Returns the newest first. `events` must have the oldest first. */
+/** Merges the nodes' reports into a list of events, newest first. `events` must be sorted oldest first. */
 export function happeningsIn(events: readonly NodeEvent[]): readonly Happening[] {
   const groups: { readonly subject: string; readonly first: NodeEvent; readonly told: NodeEvent[] }[] = [];
   for (const event of events) {
@@ -26,7 +26,7 @@ export function happeningsIn(events: readonly NodeEvent[]): readonly Happening[]
     .toReversed();
 }
 
-/** Returns the same text for reports of the same event. */
+/** Returns a grouping key that is equal for different nodes' reports of the same event. */
 function subjectOf({ message, about }: NodeEvent): string {
   const { event, term, peer } = about;
   const isOfTerm = event === 'leader' || event === 'leader-lost' || event === 'leader-handover';

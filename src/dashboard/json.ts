@@ -1,4 +1,4 @@
-/** Reads the answers of nodes. A newer node may send more fields, and an older one fewer. */
+/** Tolerant accessors for the JSON answers of nodes, which have more or fewer fields depending on their version. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 export function fieldsOf(value: unknown): Fields {

@@ -13,20 +13,20 @@ export interface KeyPage {
 
 export interface KeyEntry {
   readonly name: string;
-  /** In the form for `prefix=`. */
+  /** The key percent-encoded, for the `prefix=` parameter of a URL. */
   readonly escaped: string;
   readonly modRevision: number;
   readonly version: number;
 }
 
-/** `local` reads the node's own state, which costs little and needs no majority. */
+/** Returns the URL path that lists keys. It uses a `local` read, which is cheap and needs no majority. */
 export function keysPath(prefix: string): string {
   return `v1/kv/?level=local&keysOnly&limit=${KEYS_SHOWN}&prefix=${encodeURIComponent(prefix)}`;
 }
 
 /**
- * Reads the first key that begins with this key, which is the key itself. In the path of a URL, browsers would change
- * some keys.
+ * Returns the URL path that reads a key, as the first key with this prefix. The key is passed in the query, because
+ * browsers normalize keys such as `a/../b` in the path of a URL.
  */
 export function valuePath(escaped: string): string {
   return `v1/kv/?level=local&limit=1&prefix=${escaped}`;
@@ -48,7 +48,7 @@ function readKey(json: unknown): KeyEntry {
   };
 }
 
-/** Returns text unchanged, and other bytes as Latin-1. */
+/** Reads a key or value from JSON. `text` is the string itself, or hex digits if the bytes are not UTF-8. */
 function readBytes(json: unknown): {
   readonly text: string;
   readonly escaped: string;

@@ -1,12 +1,14 @@
 /** Calculates the throughput and latency of the whole cluster from the counters of each node. */
 import type { LoadSample } from './past-report.ts';
 
-/** The upper limits of the buckets. Requests in the last bucket took longer than all of them. */
+/** The request rates and latencies of the whole cluster over time. */
 export interface Load {
-  /** Per second, in steps of equal length, the oldest first. */
+  /** Reads per second, for time steps of equal length, oldest first. */
   readonly reads: readonly number[];
   readonly writes: readonly number[];
-  /** The durations that 50 % and 99 % of the requests did not exceed; null without requests. */
+  /**
+   * The median latency in milliseconds for each step (`p99`: the 99th percentile); null for a step without requests.
+   */
   readonly p50: readonly (number | null)[];
   readonly p99: readonly (number | null)[];
 }
@@ -42,7 +44,7 @@ export function loadIn(
   };
 }
 
-/** Returns the share of the sample that lies in the step, because the nodes' seconds do not begin at the same time. */
+/** Returns the fraction of a sample's interval that overlaps a time step. Samples are not aligned with the steps. */
 function shareOf({ from, to }: LoadSample, start: number, stepMs: number): number {
   const within = Math.min(to, start + stepMs) - Math.max(from, start);
   return within / Math.max(1, to - from);

@@ -21,13 +21,15 @@ const HAPPENINGS_SHOWN = 40;
 const nodes = new NodeAccess();
 const cluster = new Cluster();
 const past = new Past();
-/** The form for a token. */
+/** The form in which the user enters an access token. */
 const identity = partAs('identity', HTMLFormElement);
 const charts = new Charts(partAs('charts', HTMLElement), show);
-/** Nodes with an open request. A slow node is not asked again before it has answered. */
+/** The addresses with a request in flight. A slow node is not polled again before it has answered. */
 const asked = new Set<string | null>();
 
-/** `address` is null for the page's own node, whose id is known after its first answer. */
+/**
+ * Polls one node. `address` is null for the node that served the page, and `id` is null until that node has answered.
+ */
 async function ask(id: string | null, address: string | null): Promise<void> {
   const answer = await nodes.read(address, 'v1/status');
   const now = performance.now();
@@ -37,7 +39,7 @@ async function ask(id: string | null, address: string | null): Promise<void> {
   if (report !== null && address === null) cluster.heardHome(report, now);
   else if (report !== null && id !== null) cluster.heard(id, report, now);
   else cluster.missed(id, 'silence' in answer ? answer.silence : 'refusing', now);
-  // Its answer contains the addresses of the other nodes.
+  // The first answer reveals the addresses of the other nodes, so poll them at once.
   if (isFirst && report !== null) askAll();
   show();
   if (report === null || node === null) return;
@@ -54,7 +56,7 @@ async function askForPast(node: string, address: string | null): Promise<void> {
 }
 
 function askAll(): void {
-  // The page is not visible.
+  // Send no requests while the page is hidden, as in a background tab.
   if (document.hidden) return;
   const wanted: readonly (readonly [string | null, string | null])[] = [
     [cluster.home, null],
@@ -90,7 +92,9 @@ function show(): void {
   paint(part('happenings'), happeningsView(happeningsIn(past.events).slice(0, HAPPENINGS_SHOWN), timeOfDay));
 }
 
-/** Returns null if there is no leader or it is unknown. */
+/**
+ * Returns when the current leader took over, by the page's clock; null if there is no leader or the time is unknown.
+ */
 function leaderSince(members: readonly Member[], { leader, term }: Verdict, now: number): number | null {
   const knowing = members.find(
     ({ condition, report }) =>

@@ -1,18 +1,19 @@
-/** Sends all requests of the page, with the reader's token if nodes require one. */
+/** Sends all HTTP requests of the page, with the access token if the user has entered one. */
 import type { Silence } from './cluster.ts';
 import { fieldsOf } from './json.ts';
 
 export type Answer = { readonly json: unknown } | { readonly silence: Silence };
 
 /**
- * Longer than the response time of a busy node or a slow connection, and short enough to notice that a machine is down.
+ * Request timeout: long enough for a busy node or a slow connection, and short enough to notice soon that a machine is
+ * down.
  */
 const TIMEOUT_MS = 3_000;
-/** Another token may help. */
+/** Error codes for which the page asks the user for another access token. */
 const LOCKED: ReadonlySet<unknown> = new Set(['UNAUTHENTICATED', 'PERMISSION_DENIED']);
 
 export class NodeAccess {
-  /** Kept only while the page is open, and not stored anywhere. */
+  /** The user's access token. It is kept only in memory, and lost when the page is closed. */
   #token: string | null = null;
 
   identify(token: string): void {
@@ -36,7 +37,10 @@ export class NodeAccess {
   }
 }
 
-/** A browser does not tell a page why it may not read an answer, but this request shows that there was one. */
+/**
+ * Whether the node responds at all. A browser reports a CORS refusal like a network failure, and a `no-cors` request
+ * tells the two apart.
+ */
 async function isThere(address: string | null): Promise<boolean> {
   try {
     await fetch(urlOf(address, 'livez'), {
@@ -51,8 +55,8 @@ async function isThere(address: string | null): Promise<boolean> {
 }
 
 /**
- * The page's own node is asked at the page's address, which may be a tunnel. The others use the same protocol, HTTP or
- * HTTPS.
+ * Returns the URL of a path on a node. The node that served the page (`address` null) is reached at the page's own URL,
+ * which may be a tunnel. Other nodes are reached with the page's protocol, HTTP or HTTPS.
  */
 function urlOf(address: string | null, path: string): string {
   return address === null ? new URL(path, document.baseURI).href : `${location.protocol}//${address}/${path}`;

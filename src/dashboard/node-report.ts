@@ -11,7 +11,7 @@ export interface NodeReport {
   readonly role: string;
   readonly term: number;
   readonly leader: string | null;
-  /** -1 if it is unknown or there is no leader. */
+  /** How long the current leader has led; -1 if that is unknown or there is no leader. */
   readonly ledForMs: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
@@ -25,10 +25,10 @@ export interface NodeReport {
   readonly refusesGrowth: boolean;
   readonly contested: readonly string[];
   readonly settingsDiffer: readonly string[];
-  /** Describes states that differ while no majority shows which one is right. */
+  /** A message if the nodes' states differ and no majority shows which is right; otherwise empty. */
   readonly undecided: string;
   readonly damaged: readonly string[];
-  /** null if the node has no certificate. */
+  /** Time until the node's certificate expires; null if the node has no certificate. */
   readonly certificateValidMs: number | null;
   readonly uptimeMs: number;
   readonly members: readonly MemberReport[];
@@ -38,12 +38,12 @@ export interface MemberReport {
   readonly id: string;
   /** `voter`, `learner` (no vote yet) or `leaving` (its removal is in progress). */
   readonly role: string;
-  /** The address for clients; empty if that node does not know it. */
+  /** The member's client address; empty if the reporting node does not know it. */
   readonly client: string;
   readonly linked: boolean;
 }
 
-/** Returns null if the answer is not a status. */
+/** Parses a node's status. Returns null if the JSON is not a status. */
 export function readReport(json: unknown): NodeReport | null {
   const said = fieldsOf(json);
   const id = textOf(said['id']);

@@ -49,7 +49,7 @@ function cell(label: string, ...children: readonly Tree[]): TreeElement {
   return el('td', { role: 'cell', 'data-label': label }, ...children);
 }
 
-/** Returns the duration of the node's state, if it is meaningful. */
+/** Returns the uptime of a node that answers, or for how long a voter has been down; otherwise an empty string. */
 function sinceOf({ role, condition, since, report }: Member, now: number): string {
   if (condition === 'down') return role === 'voter' ? `for ${duration(now - since)}` : '';
   return condition === 'answers' && report !== null ? `up ${duration(report.uptimeMs)}` : '';
@@ -81,7 +81,7 @@ function capitalised(word: string): string {
   return word.charAt(0).toUpperCase() + word.slice(1);
 }
 
-/** Each row has the report of one node about the node of each column. */
+/** Returns the connection matrix: each row shows to which other nodes one node reports a connection. */
 export function linksView(members: readonly Member[]): readonly Tree[] {
   const heads = members.map(({ id }) => el('th', { scope: 'col' }, id));
   return [

@@ -41,7 +41,7 @@ function dress(element: Element, attributes: TreeElement['attributes']): void {
     if (attributes[name] === undefined) element.removeAttribute(name);
   for (const [name, value] of Object.entries(attributes)) {
     if (element.getAttribute(name) === value) continue;
-    // The page's policy forbids style attributes in text, which could be injected, but allows setting them from code.
+    // The page's Content Security Policy blocks `style` attributes, but allows setting styles through `element.style`.
     if (name === 'style' && element instanceof HTMLElement) element.style.cssText = value;
     else element.setAttribute(name, value);
   }

@@ -4,11 +4,11 @@ import { fieldsOf, listOf, numberOf, textOf, type Fields } from './json.ts';
 export interface PastReport {
   /** The earliest and the latest time at which the node may have started. */
   readonly startedWithin: readonly [number, number];
-  /** Used in the next request. */
+  /** The node's uptime when it answered. The next request passes it as `sinceMs` to get only newer events. */
   readonly uptimeMs: number;
   readonly events: readonly NodeEvent[];
   readonly load: readonly LoadSample[];
-  /** The upper limits of the buckets in each sample; the last bucket has none. */
+  /** The upper bounds of the latency buckets in each sample, in milliseconds. The last bucket has no bound. */
   readonly bucketsMs: readonly number[];
 }
 
@@ -20,7 +20,7 @@ export interface NodeEvent {
   readonly about: Fields;
 }
 
-/** Requests that were answered between two times, by their duration. */
+/** The requests that a node answered between `from` and `to`, counted by latency bucket. */
 export interface LoadSample {
   readonly from: number;
   readonly to: number;
@@ -34,7 +34,7 @@ export interface Exchange {
   readonly heardAt: number;
 }
 
-/** Returns null if the answer has another form. */
+/** Parses a node's answer to `/v1/events`. Returns null if the JSON is not such an answer. */
 export function readPast(json: unknown, node: string, { sentAt, heardAt }: Exchange): PastReport | null {
   const said = fieldsOf(json);
   const uptimeMs = numberOf(said['uptimeMs']);

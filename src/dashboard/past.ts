@@ -1,7 +1,7 @@
-/** The recent events and requests of all nodes. The page keeps them while it is open, and requests each once. */
+/** The recent events and load samples of all nodes. The page fetches each only once and keeps it in memory. */
 import type { LoadSample, NodeEvent, PastReport } from './past-report.ts';
 
-/** Slightly longer than the time axis. */
+/** How long load samples are kept: slightly longer than the longest time axis of five minutes. */
 const KEPT_MS = 310_000;
 const EVENTS_MAX = 1_000;
 
@@ -17,12 +17,14 @@ export class Past {
   #bucketsMs: readonly number[] = [];
   #knownSince = Number.POSITIVE_INFINITY;
 
-  /** Returns the time from which on the node's events are still unknown, by that node's own clock. */
+  /** Returns the uptime of the node up to which its events were fetched, for the `sinceMs` of the next request. */
   sinceMs(node: string): number {
     return this.#sources.get(node)?.sinceMs ?? 0;
   }
 
-  /** Returns false if the node was restarted since the last request. Then it must be asked again from its beginning. */
+  /**
+   * Stores a node's report. Returns false if the node has restarted; the caller must then fetch all its events again.
+   */
   heard(node: string, report: PastReport, now: number): boolean {
     const { startedWithin, uptimeMs, events, load, bucketsMs } = report;
     const before = this.#sources.get(node);
@@ -40,7 +42,7 @@ export class Past {
     return true;
   }
 
-  /** The oldest first. */
+  /** The events of all nodes, oldest first. */
   get events(): readonly NodeEvent[] {
     return this.#events;
   }

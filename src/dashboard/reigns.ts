@@ -6,26 +6,26 @@ export interface Reign {
   readonly leader: string;
   readonly term: number;
   readonly from: number;
-  /** null if it still leads. */
+  /** When this leadership ended; null if the node still leads. */
   readonly to: number | null;
 }
 
-/** If nodes lose the same leader within this time, the cause is the same. */
+/** Reports of a lost leader that are less than this far apart are attributed to the same failure. */
 const SAME_CAUSE_MS = 2_000;
 
 interface Begun {
   readonly leader: string;
   from: number;
-  /** When each node lost the leader, without nodes that heard it again. */
+  /** When each node reported this leader as lost. A node that heard from the leader again is removed. */
   readonly lostAt: Map<string, number>;
-  /** When it transferred its leadership; null if it did not. */
+  /** When the leader began to transfer its leadership; null if it did not. */
   handedOverAt: number | null;
 }
 
 /**
- * Each node reports when it learns of a leader and when it loses it. A leader's time begins with the first report. It
- * ends with a transfer, or with the first loss that leads to the next leader. A node that is paused or isolated loses
- * its leader too, but the others and their clients do not:
+ * Returns the periods of leadership. Each node reports when it learns of a leader and when it loses it. A period begins
+ * with the first report, and ends with a transfer or with the first loss that leads to the next election. A much
+ * earlier loss by a single paused or isolated node (n3 below) does not end it:
  *
  *   n2   n1 leads ────────────────────── lost  n2 leads ──►
  *   n3   n1 leads ── lost (isolated) ─────────────── n2 leads ──►
@@ -57,7 +57,7 @@ export function reignsIn(events: readonly NodeEvent[], present: Omit<Reign, 'to'
   });
 }
 
-/** `next` is the start of the next leader; null if there is none. */
+/** Returns when a leadership ended. `next` is when the next leader took over; null if there is none. */
 function endOf({ lostAt, handedOverAt }: Begun, next: number | null): number | null {
   if (handedOverAt !== null) return Math.min(handedOverAt, next ?? handedOverAt);
   const losses = [...lostAt.values()].filter((at) => next === null || at <= next).toSorted((a, b) => b - a);

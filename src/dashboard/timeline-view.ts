@@ -1,11 +1,14 @@
-/** Prepares the last minutes for display: the leaders, the number of requests and their latency, all on the same time axis. */
+/** Prepares the last minutes for display on one time axis: the leaders, the request rate and the latency. */
 import { loadIn } from './load.ts';
 import type { Past } from './past.ts';
 import type { Reign } from './reigns.ts';
 import { el, type Tree, type TreeElement } from './tree.ts';
 
 const STEPS = 150;
-/** Nodes report a second when it is over, and are asked once a second. */
+/**
+ * The time axis ends this long ago, because newer samples are incomplete: nodes report a second only when it is over,
+ * and are polled once a second.
+ */
 const LATE_MS = 3_000;
 
 export interface Span {
@@ -14,26 +17,26 @@ export interface Span {
 }
 
 const MINUTE = 60_000;
-/** The possible lengths of the time axis. It is shorter for a cluster that was just started. */
+/** The possible lengths of the time axis, in minutes. The shorter ones are used for a cluster that has just started. */
 const LOOKS_BACK = [1, 2, 5] as const;
 
-/** `knownSince` is the start of the first node. */
+/** Returns the length of the time axis in minutes. `knownSince` is the earliest start time of any node. */
 export function minutesShown(knownSince: number, now: number): number {
   return LOOKS_BACK.find((minutes) => now - knownSince < minutes * MINUTE) ?? 5;
 }
 
 type Values = readonly (number | null)[];
 
-/** Times are those of the page's clock, in milliseconds. */
+/** The data of the charts. Times are milliseconds of the page's clock. */
 export interface Timeline {
   readonly span: Span;
   /** When each step ends. All lines have a value for each step; null if there is none. */
   readonly times: readonly number[];
-  /** Reads and writes a second. */
+  /** Two lines: reads per second and writes per second. */
   readonly rates: readonly Values[];
-  /** The milliseconds that 50 % and 99 % of the requests did not exceed. */
+  /** Two lines: the median latency and the 99th percentile, in milliseconds. */
   readonly latencies: readonly Values[];
-  /** When a node became the leader. */
+  /** The times at which a new leader took over. */
   readonly changes: readonly number[];
 }
 
@@ -76,7 +79,7 @@ export function leadersView(reigns: readonly Reign[], now: number, span: Span): 
   );
 }
 
-/** Returns null if it lies outside of the time axis. */
+/** Returns one bar of the leader timeline; null if its span lies outside the visible part of the time axis. */
 function block(
   kind: string,
   { from, to }: Span,

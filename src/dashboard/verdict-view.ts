@@ -3,10 +3,10 @@ import { el, type Tree, type TreeElement } from './tree.ts';
 import type { Tone, Trouble, Verdict } from './verdict.ts';
 import { duration } from './words.ts';
 
-/** The signs differ in shape as well as in colour. */
+/** The symbol for each severity, so that severity is not shown by colour alone. */
 const SIGNS: Readonly<Record<Tone | 'note', string>> = { good: '✓', warn: '!', bad: '✕', note: 'i' };
 
-/** `leaderSince` uses the same clock as `now`. It is null if there is no leader or it is unknown. */
+/** Returns the summary at the top of the page. `leaderSince` is when the leader took over; null if that is unknown. */
 export function verdictView(
   verdict: Verdict,
   members: readonly Member[],
@@ -32,7 +32,7 @@ export function verdictView(
 function pip({ id, role, condition }: Member, { leader, troubles }: Verdict): TreeElement {
   const isTroubled = troubles.some(({ node, tone }) => node === id && tone !== 'note');
   const isWorse = condition === 'answers' && isTroubled;
-  // Nodes without a vote are paler.
+  // Members without a vote get the style of `unknown`, which is paler.
   const state = role === 'voter' ? condition : 'unknown';
   return el('li', { class: id === leader ? 'leader' : isWorse ? 'troubled' : state }, id);
 }

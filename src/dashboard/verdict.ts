@@ -4,8 +4,8 @@ import { isLinked, type NodeReport } from './node-report.ts';
 import { bytes, duration, list, many } from './words.ts';
 
 /**
- * `bad`: some clients are not served. `warn`: all are, but the cluster survives fewer failures, or an operator should
- * act.
+ * The severity of a state. `bad`: some clients are not served. `warn`: all clients are served, but the cluster
+ * tolerates fewer failures than it should, or an operator should act.
  */
 export type Tone = 'good' | 'warn' | 'bad';
 
@@ -32,7 +32,7 @@ const BEGINNINGS = {
   locked: 'This page needs an access token with the right "observe"',
 } as const;
 
-/** `silence` is the reason if no node has answered yet. */
+/** Returns the verdict on the cluster. `silence` says why the page has no status at all yet, if that is so. */
 export function judge(members: readonly Member[], silence: Silence | null = null): Verdict {
   const leadership = leadershipIn(members);
   const { leader, term } = leadership;
@@ -60,7 +60,7 @@ export function judge(members: readonly Member[], silence: Silence | null = null
       spare: null,
       headline: 'Does not serve: the nodes are electing a leader',
     };
-  // A leader has a majority, whatever else the page has seen.
+  // Never negative: a cluster with a leader has a majority, even if the page counts fewer working nodes.
   const spare = Math.max(0, able - majority);
   const refuses = members.some(({ report, id }) => id === leader && report?.refusesGrowth === true);
   if (refuses) {
@@ -88,7 +88,7 @@ function lackOfNodes(alive: number, majority: number, nodes: number): string {
   return `Does not serve: only ${alive} of ${nodes} nodes ${alive === 1 ? 'is' : 'are'} up, and ${majority} are needed`;
 }
 
-/** The node with the newest term decides. An old leader that is isolated does not know the new one yet. */
+/** Returns the leader that is reported for the highest term, since an isolated former leader still names itself. */
 function leadershipIn(members: readonly Member[]): { readonly leader: string | null; readonly term: number } {
   const reports = members.flatMap(({ condition, report }) =>
     condition === 'answers' && report !== null ? [report] : [],
@@ -103,14 +103,17 @@ function isAlive({ condition, linkedBy }: Member): boolean {
   return condition === 'answers' || condition === 'hidden' || linkedBy.length > 0;
 }
 
-/** Whether the node could replace another one at once. */
+/**
+ * Whether the member counts towards a quorum now: it serves, is caught up, and follows the leader. A member whose
+ * status the page cannot read counts if it runs.
+ */
 function isAble(member: Member, leader: string | null): boolean {
   const { condition, report } = member;
   if (condition !== 'answers' || report === null) return isAlive(member);
   return report.phase === 'serving' && !report.isBehind && report.leader === leader;
 }
 
-/** Members without a vote are not needed by the cluster. */
+/** Returns a note about a member that is joining or leaving. It is no warning, since the member has no vote. */
 function changeOf({ id, role, condition }: Member): readonly Trouble[] {
   if (role !== 'learner') return [{ tone: 'note', node: id, text: 'is being removed from the cluster.' }];
   const how = condition === 'down' ? 'it does not answer' : 'it is fetching the data';
@@ -155,8 +158,8 @@ function lifeOf({ behind }: Member, report: NodeReport, leader: string | null): 
 }
 
 /**
- * Lists each broken connection once, for the first of the two nodes. A node that has just started has no connections
- * yet.
+ * Reports this node's broken connections, each only for the node with the lower id. Nodes that are not serving yet are
+ * skipped, because they may not have connected so far.
  */
 function linksOf({ id }: Member, report: NodeReport, members: readonly Member[]): readonly string[] {
   const broken = members.filter(

@@ -19,7 +19,7 @@ function parts(ms: number, large: number, largeName: string, small: number, smal
   return `${Math.floor(ms / large)} ${largeName}${rest === 0 ? '' : ` ${rest} ${smallName}`}`;
 }
 
-/** For a single short duration. */
+/** Formats a short duration: `250 ms`, or `1.5 s` from one second on. */
 export function milliseconds(ms: number): string {
   return ms < SECOND ? `${ms} ms` : `${Number((ms / SECOND).toFixed(1))} s`;
 }
@@ -28,24 +28,24 @@ export function count(number: number): string {
   return number.toLocaleString('en');
 }
 
-/** `1 node`, `2 nodes`. */
+/** Formats a count with its noun: `1 node`, `2 nodes`. */
 export function many(number: number, one: string, more = `${one}s`): string {
   return `${count(number)} ${number === 1 ? one : more}`;
 }
 
-/** Rounded down, so that it never shows more than there is. */
+/** Formats a size in the largest binary unit, rounded down: `3 GiB`. */
 export function bytes(number: number): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, number)) / 10));
   return `${Math.floor(number / 1_024 ** power)} ${UNITS[power] ?? ''}`;
 }
 
-/** `a`, `a and b`, `a, b and c`. */
+/** Joins names as in a sentence: `a`, `a and b`, `a, b and c`. */
 export function list(names: readonly string[]): string {
   const last = names.at(-1) ?? '';
   return names.length < 2 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
 }
 
-/** Returns 1, 2 or 5 times a power of ten, at least 10. */
+/** Rounds up to 1, 2 or 5 times a power of ten, and to at least 10. */
 export function roundUp(value: number): number {
   const power = 10 ** Math.floor(Math.log10(Math.max(10, value)));
   return power * ([1, 2, 5].find((each) => each * power >= value) ?? 10);
