@@ -13,7 +13,7 @@ import type { Kernel } from '../kernel/kernel.ts';
 import type { Work } from '../../client/engine/work.ts';
 
 export const COUNTER: Uint8Array = Buffer.from('counter');
-/** Some calls time out before the SDK has sent a second attempt. */
+/** The timeouts of increments. The shortest is meant to expire before the SDK retries, leaving the outcome unknown. */
 const TIMEOUTS_MS = [300, 1_500, 5_000] as const;
 const RESOLVE_MS = 5_000;
 const PAUSE_MS = 50;
@@ -21,11 +21,11 @@ const PAUSE_MS = 50;
 export interface Counts {
   /** The values that the increments returned. */
   readonly values: bigint[];
-  /** Increments whose outcome was unknown at first. */
+  /** The number of increments whose outcome was unknown at first and was then resolved by asking the cluster. */
   resolved: number;
-  /** Increments that were not applied and were repeated. */
+  /** The number of increments that were not applied and were retried. */
   again: number;
-  /** Increments whose outcome can no longer be determined. */
+  /** One error text for each increment whose outcome could not be determined. */
   readonly lost: string[];
 }
 
@@ -51,7 +51,7 @@ export class CountingCaller {
     this.#counts = counts;
   }
 
-  /** `next` returns whether another increment is needed. */
+  /** Makes one increment after another for as long as `next` returns true. */
   async countWhile(next: () => boolean): Promise<void> {
     while (next()) await this.#countOne();
   }

@@ -1,6 +1,6 @@
 /**
- * Checks that writes in sessions take effect exactly once. Clients increment counters while answers get lost and the
- * leader is killed every five seconds. Afterwards each counter must equal the number of increments, and no outcome may
+ * Checks that writes in sessions take effect exactly once. Clients increment one counter while answers get lost and the
+ * leader is killed every five seconds. Afterwards the counter must equal the number of increments, and no outcome may
  * be unknown.
  *
  *   requested   1   2   3        the answer to 2 is lost, and 2 is sent again to another node
@@ -31,24 +31,24 @@ export interface SessionAuditOptions {
   readonly seed: number;
   readonly nodes: number;
   readonly increments: number;
-  /** The share of lost frames from nodes to clients. @default 30 */
+  /** The percentage of frames from nodes to clients that are lost. @default 30 */
   readonly lostPercent?: number;
-  /** How often the leader's process is killed. @default 5,000 */
+  /** The interval at which the leader's process is killed. @default 5,000 */
   readonly killEveryMs?: number;
 }
 
 export interface SessionAudit {
-  /** Two runs of one seed have the same hash. */
+  /** A hash of the run's network traffic. Two runs of one seed have the same hash. */
   readonly hash: string;
   readonly simulatedMs: number;
   /** The final value of the counter. */
   readonly counted: bigint;
-  /** The number of lost answers and of killed leaders. */
+  /** The number of frames to clients that were dropped. `kills` is the number of leaders that were killed. */
   readonly lostAnswers: number;
   readonly kills: number;
-  /** Increments that are in the log more than once. */
+  /** The number of duplicate increments in the log, which retries put there and sessions must ignore. */
   readonly copies: number;
-  /** Increments whose outcome was unknown at first and was requested. */
+  /** The number of increments whose outcome was unknown at first and was then resolved by asking the cluster. */
   readonly resolved: number;
 }
 
@@ -56,11 +56,11 @@ const MACHINES = 4;
 const CALLERS = 8;
 const DOWN_MS = 1_000;
 const SESSION_TTL_MS = 60_000;
-/** An hour for ten thousand increments is twenty times what they need. */
+/** The virtual time allowed for each increment before the audit fails: about twenty times what an increment needs. */
 const MS_EACH_MAX = 400;
 const LAW = 'each increment takes effect once';
 
-/** Rejects with LawBroken, or with an error of the product. */
+/** Runs the exactly-once audit. Rejects with LawBroken, or with an error that a node or the SDK has thrown. */
 export async function auditSessions(options: SessionAuditOptions): Promise<SessionAudit> {
   return await new Audit(options).run();
 }
@@ -78,14 +78,15 @@ class Audit implements World {
   readonly #counts: Counts = { values: [], resolved: 0, again: 0, lost: [] };
   #kills = 0;
   #finished = false;
-  /** The number of increments in applied entries. */
+  /** The number of increment requests in the applied log entries, including duplicates. */
   #inLog = 0;
   #appliedThrough = 0;
 
   constructor(options: SessionAuditOptions) {
     this.#options = { lostPercent: 30, killEveryMs: 5_000, ...options };
     const { seed, nodes: size } = options;
-    // With a low limit a client might get no session. Then the outcome of its writes could not be determined.
+    // Use the default session limits instead of the low ones that a plan may draw. A client without a session could not
+    // determine the outcome of its writes.
     const own = { clients: MACHINES, faults: [], sessionLimits: SESSION_LIMITS };
     const plan = { ...drawPlan(seed, { size }), spares: 0, ...own };
     this.random = new RandomSource(seed);
@@ -163,7 +164,7 @@ class Audit implements World {
     });
   }
 
-  /** The first node that applies an entry counts it. The laws check that the others apply the same. */
+  /** Counts the increments in an entry, only when the first node applies it. The laws check that all nodes agree. */
   #count(entry: Entry): void {
     if (entry.index <= this.#appliedThrough) return;
     this.#appliedThrough = entry.index;
@@ -180,7 +181,7 @@ class Audit implements World {
     const { values, lost, resolved } = this.#counts;
     const { increments } = this.#options;
     if (lost.length > 0) this.#broken(`the results of ${lost.length} writes stay unknown: ${lost[0]}`);
-    // If the values have no gap, the last of them is the value of the counter.
+    // Each increment returns the new value of the counter, so the sorted answers must be 1, 2, 3, … without a gap.
     const missing = values
       .toSorted((a, b) => (a < b ? -1 : 1))
       .findIndex((value, at) => value !== BigInt(at) + 1n);

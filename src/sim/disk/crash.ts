@@ -13,7 +13,7 @@ import { unfinishedName } from '../../storage/directory/folder.ts';
 
 export type ProcessEnd = 'exit' | 'power cut';
 
-/** An operation that has begun and is not acknowledged. */
+/** A disk write that has begun and is not yet acknowledged to the process. */
 export interface Flying {
   readonly change: Change;
   readonly fate: Fate;
@@ -42,18 +42,19 @@ function drawSurvivors({ dice, faults }: Device, count: number): readonly boolea
   return faults.unsynced === 'prefix' ? each.map((_, i) => i < first) : each;
 }
 
-/** Returns the part of the change that remains, or null. */
+/** Returns what a crash leaves on the disk of a write in progress: all of it, a torn version, or null for nothing. */
 function leave(device: Device, change: Change, survives: boolean, how: ProcessEnd): Change | null {
   const isTorn = how === 'power cut' && device.dice.crash.chance(device.faults.tornPercent);
   if (change.kind === 'overwrite' && survives && isTorn) return torn(device, change, change.content);
   if (change.kind === 'replace' && !survives && isTorn && change.content !== null) {
-    // The temporary file remains, complete or torn, because it is renamed only after its sync.
+    // A file is replaced by writing a temporary file, syncing it and renaming it. A power cut before the rename leaves
+    // the temporary file behind, complete or torn.
     return torn(device, { ...change, name: unfinishedName(change.name) }, change.content);
   }
   return survives ? change : null;
 }
 
-/** Each sector has the old or the new content, or random bytes after a power failure. */
+/** Returns the write as a power failure tears it: each sector has the old content, the new one, or random bytes. */
 function torn(
   { dice, image, counts }: Device,
   change: Extract<Change, { kind: 'overwrite' | 'replace' }>,

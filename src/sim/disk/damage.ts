@@ -1,6 +1,7 @@
 /**
- * Damages stored bytes with the effects that LevelDB shows (docs/storage.md). A flipped bit in its log removes whole
- * batches from the middle or the end, and one in a table returns a wrong value.
+ * Damages stored bytes with the effects that real corruption has on LevelDB (docs/storage.md). A flipped bit in
+ * LevelDB's write-ahead log removes whole batches from the middle or the end. A flipped bit in a table file makes a
+ * read return a wrong value.
  */
 import { snapshotOf } from '../../storage/snapshots/manifest.ts';
 import { stateOf } from '../../storage/log/log-records.ts';
@@ -12,24 +13,24 @@ import { unvouched } from './unvouched.ts';
 
 export type Damage =
   | { readonly kind: 'bit flip'; readonly of: 'record' | 'newest block' | 'file' | 'snapshot' }
-  /** Removes one record, as if a block of a table were skipped. */
+  /** Removes one record from the log's database, as if LevelDB had skipped a corrupt block of a table file. */
   | { readonly kind: 'lost record' }
-  /** Removes one of the latest batches, but not those after it. */
+  /** Removes one recent write batch from the log's database but keeps the later batches. */
   | { readonly kind: 'hole' }
   | { readonly kind: 'lost tail'; readonly batches: number }
-  /** Removes the latest batches until the log is this many behind the watermark. */
+  /** Removes the newest write batches until the log's database has `behind` fewer than the watermark file records. */
   | { readonly kind: 'lost batches'; readonly behind: number }
   /**
-   * Removes the latest batches, this many more than may be lost without notice, and the parts of snapshots written at
-   * the same time. The watermark is older and stays.
+   * Removes the newest write batches: as many as can be lost without detection, plus `beyond`. Snapshot files written
+   * in the same period are removed too. The watermark file stays unchanged.
    */
   | { readonly kind: 'lost end'; readonly beyond: number }
   | { readonly kind: 'lost file' }
-  /** Removes the log's folder. The identity and the watermark stay. */
+  /** Removes the folder of the log's database. The identity file and the watermark file stay. */
   | { readonly kind: 'lost log' }
   | { readonly kind: 'wiped' };
 
-/** Returns false if there was nothing to damage, so that the fault is not counted. */
+/** Damages the device's stored data and counts the fault. Returns false if there was nothing to damage. */
 export function inflict(device: Device, damage: Damage): boolean {
   const happened = attempt(device, damage);
   if (happened) device.counts.count(damage.kind);
@@ -63,7 +64,7 @@ function attempt(device: Device, damage: Damage): boolean {
 
 function flipInRecord({ image, dice }: Device, of: 'record' | 'newest block'): boolean {
   if (image.records.size < RECORDS_LEAST) return false;
-  // The state record comes after all blocks.
+  // The newest block of log entries is the second to last record; the last one is the state record.
   const newest = image.records.size - 2;
   const position = of === 'newest block' ? newest : drawPosition(dice, image.records.size);
   const record = image.records.at(position);
@@ -80,12 +81,15 @@ function flipInFile({ image, dice }: Device, isMeant: (name: string) => boolean)
   return true;
 }
 
-/** If only one record is missing and the watermark does not cover it yet, the loss cannot be detected. */
+/**
+ * Only a database with this many records is damaged. The loss of a database's only record cannot be detected if the
+ * watermark does not cover that record yet.
+ */
 const RECORDS_LEAST = 2;
 
 /**
- * Damage is most likely where data was written last. So half of the time it affects one of the newest blocks or the
- * state record.
+ * Draws the position of the record to damage. Half of the time it is one of the last three records (the newest blocks
+ * and the state record), because real damage is most likely where data was written last.
  */
 function drawPosition({ damage }: Device['dice'], count: number): number {
   return damage.chance(50) ? count - 1 - damage.below(Math.min(3, count)) : damage.below(count);
@@ -111,7 +115,7 @@ function loseTail({ journal }: Device, count: number): boolean {
   return journal.keep((entry) => !lost.has(entry)) > 0;
 }
 
-/** Removes at least this many, because the loss of batches above the watermark cannot be detected. */
+/** Removes all batches that the watermark does not cover yet, whose loss is undetectable, and `behind` more. */
 function loseBatches(device: Device, behind: number): boolean {
   const count = unrecorded(device) + behind;
   const batches = device.journal.entries.filter((entry) => entry.change.kind === 'batch');
@@ -131,7 +135,7 @@ function goesWithTheEnd(change: Change): boolean {
   return change.kind === 'batch' || ('name' in change && snapshotOf(change.name) !== null);
 }
 
-/** Returns how many batches the watermark is behind. */
+/** Returns how many batches in the log's database the watermark file has not recorded yet. */
 function unrecorded({ image }: Device): number {
   const last = image.records.at(image.records.size - 1);
   const file = image.files.get(WATERMARK_FILE);
@@ -140,13 +144,13 @@ function unrecorded({ image }: Device): number {
   return state?.kind === 'sound' ? state.state.writes - recorded : 0;
 }
 
-/** Whether the last batch contains a term or a vote and the watermark covers it. */
+/** Whether the last batch has only the state record (a term or vote, no entries) and the watermark covers it. */
 export function endsInPromise(device: Device): boolean {
   const last = device.journal.entries.findLast(({ change }) => change.kind === 'batch')?.change;
   return last?.kind === 'batch' && last.puts.length === 1 && unrecorded(device) === 0;
 }
 
-/** Whether the last batch contains entries that only the state record covers. */
+/** Whether the last batch contains log entries and the watermark file has not recorded that batch yet. */
 export function endsInUnrecordedEntries(device: Device): boolean {
   const last = device.journal.entries.findLast(({ change }) => change.kind === 'batch')?.change;
   return last?.kind === 'batch' && last.puts.length > 1 && unrecorded(device) > 0;

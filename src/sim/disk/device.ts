@@ -1,4 +1,4 @@
-/** The device of one node, which its processes use one after another: the stored data, and the faults. */
+/** The simulated storage device of one node: its stored data and its faults. It outlives the node's processes. */
 import type { RandomSource } from '../kernel/random.ts';
 import { DiskDice, type DiskFaults, drawMs, FaultCounts, SOUND_DISK, systemError } from './faults.ts';
 import { type Change, DiskImage } from './image.ts';
@@ -6,7 +6,7 @@ import { Journal } from './journal.ts';
 import { keyText } from './ordered-records.ts';
 import { unfinishedName } from '../../storage/directory/folder.ts';
 
-/** The result of an operation, drawn when it begins. */
+/** What will happen to a disk write. It is drawn at random when the write begins. */
 export type Fate =
   | 'stored'
   | 'unsynced'
@@ -14,7 +14,7 @@ export type Fate =
   | 'misdirected'
   | 'write error'
   | 'no space'
-  /** Refused, because the engine has failed before. */
+  /** The database refuses the write, because one of its earlier writes has failed. */
   | 'refused';
 
 export class Device {
@@ -22,7 +22,7 @@ export class Device {
   readonly journal = new Journal(this.image);
   readonly counts = new FaultCounts();
   readonly dice: DiskDice;
-  /** The process that has opened the log. */
+  /** The process that holds the lock on the log's database; null if no process has the database open. */
   lockedBy: object | null = null;
   #faults: DiskFaults = SOUND_DISK;
   #held: (() => void)[] = [];
@@ -53,7 +53,9 @@ export class Device {
     return isSlow ? slowMs : usualMs;
   }
 
-  /** Returns true while syncs are blocked. `goOn` is called when they no longer are. */
+  /**
+   * Returns true if the disk is stuck, so that a sync cannot complete. `goOn` is then called when the disk recovers.
+   */
   holds(goOn: () => void): boolean {
     if (!this.#faults.stuck) return false;
     this.counts.count('stuck sync');
@@ -67,7 +69,10 @@ export class Device {
     return systemError('EIO', 'read');
   }
 
-  /** Every fault is drawn for every operation, even if another one takes effect. */
+  /**
+   * Draws what will happen to a write. Each fault is drawn for every write, even if another fault takes precedence, so
+   * that disabling one fault does not shift the random numbers of the others.
+   */
   drawFate(change: Change): Fate {
     const isFailing = this.dice.writeError.chance(this.#faults.writeErrorPercent);
     const isLost = this.dice.lost.chance(this.#faults.lostWritePercent);
@@ -79,7 +84,7 @@ export class Device {
     return this.#faults.lying ? 'unsynced' : 'stored';
   }
 
-  /** Overwriting needs no space unless the file grows, and removing needs none. */
+  /** Whether the change needs free disk space. A removal does not, nor does an overwrite within the file's size. */
   #takesSpace(change: Change): boolean {
     if (change.kind === 'replace') return change.content !== null;
     if (change.kind !== 'overwrite') return change.kind !== 'log';
@@ -87,7 +92,7 @@ export class Device {
     return file !== undefined && change.offset + change.content.length > file.length;
   }
 
-  /** Returns the error for the process, or null. */
+  /** Applies a write to the disk according to its drawn fate. Returns the error that the process gets, or null. */
   perform(change: Change, fate: Fate): Error | null {
     switch (fate) {
       case 'stored':
@@ -132,8 +137,8 @@ export class Device {
   }
 
   /**
-   * Writes a record over another one, or a part of a file to another position. The intended place keeps its old
-   * content.
+   * Returns the change with a wrong target: one record overwrites another record, or file content lands at another
+   * offset. The intended place keeps its old content.
    */
   #misdirect(change: Change): Change {
     if (change.kind === 'batch' && change.puts.length > 0 && this.image.records.size > 0) {
@@ -159,10 +164,10 @@ export class Device {
   }
 }
 
-/** The unit in which a disk writes. A sector is either complete or contains random bytes. */
+/** The unit in which a disk writes. After a power failure a sector has its old content, its new one, or garbage. */
 export const SECTOR_BYTES = 512;
 
-/** What remains if the sync has failed: the file is not renamed then. */
+/** Returns what a write leaves behind if its sync fails: a file replacement remains in its temporary file. */
 function unfinished(change: Change): Change {
   return change.kind === 'replace' ? { ...change, name: unfinishedName(change.name) } : change;
 }

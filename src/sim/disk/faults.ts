@@ -1,6 +1,6 @@
 /**
  * The probabilities of disk faults as data. The simulator changes them while nodes run, and removes faults to find the
- * smallest set that breaks a law. Percentages refer to operations and may have two decimals.
+ * smallest set that breaks a law. Each percentage is a share of disk operations and may have two decimals.
  */
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
@@ -14,32 +14,36 @@ export interface DiskFaults {
   readonly syncMs: Span;
   readonly slowSyncPercent: number;
   readonly slowSyncMs: Span;
-  /** While this is true, no sync ends. */
+  /** While this is true, no sync completes. */
   readonly stuck: boolean;
-  /** EIO. */
+  /** The percentage of reads that fail with EIO. */
   readonly readErrorPercent: number;
   /**
-   * The sync fails with EIO. The next process still finds its data, which may be lost in a power failure (Rebello et
-   * al., USENIX ATC 2020).
+   * The percentage of writes whose sync fails with EIO. The next process still finds the written data in the page
+   * cache, but a power failure may lose it (Rebello et al., USENIX ATC 2020).
    */
   readonly writeErrorPercent: number;
-  /** The disk is full. LevelDB then acknowledges later writes and loses them at the next start (docs/storage.md). */
+  /**
+   * The disk is full: writes fail with ENOSPC. After such a failure LevelDB acknowledges later writes and loses them at
+   * the next start (docs/storage.md).
+   */
   readonly full: boolean;
-  /** The write is acknowledged but never stored. */
+  /** The percentage of writes that are acknowledged but never stored. */
   readonly lostWritePercent: number;
-  /** The write is stored in the place of other data. */
+  /** The percentage of writes that land at the wrong place and overwrite other data. */
   readonly misdirectedWritePercent: number;
-  /** Syncs end without effect, and a power failure may remove what they acknowledged. */
+  /** If true, syncs report success without making data durable, so a power failure may lose acknowledged writes. */
   readonly lying: boolean;
   /**
-   * Which unsynced writes survive: the first few, or any. A batch of LevelDB is always stored as a whole or not at all.
+   * Which unsynced writes survive a power failure: a prefix of them, or any subset. A LevelDB batch always survives as
+   * a whole or not at all.
    */
   readonly unsynced: 'prefix' | 'subset';
-  /** The share of surviving writes to files that are torn: sectors with old, new or random content. */
+  /** The percentage of file writes in progress that a power failure tears, leaving old, new or random sectors. */
   readonly tornPercent: number;
 }
 
-/** A working SSD. */
+/** The settings of a healthy SSD: short latencies and no faults. */
 export const SOUND_DISK: DiskFaults = {
   readMs: { minMs: 0.05, maxMs: 0.3 },
   syncMs: { minMs: 0.3, maxMs: 3 },
@@ -96,13 +100,13 @@ export class FaultCounts {
     return this.#counts.get(kind) ?? 0;
   }
 
-  /** In the order of `FAULT_KINDS`, including those that have not occurred. */
+  /** Returns the count of every kind of fault, including zeros, in the order of `FAULT_KINDS`. */
   toJSON(): Readonly<Record<string, number>> {
     return Object.fromEntries(FAULT_KINDS.map((kind) => [kind, this.of(kind)]));
   }
 }
 
-/** Uses a random stream for each fault, so that removing one does not change the others. */
+/** The random streams of one disk: one for each fault, so that disabling a fault does not change the others. */
 export class DiskDice {
   readonly latency: RandomStream;
   readonly slow: RandomStream;
@@ -128,12 +132,12 @@ export class DiskDice {
   }
 }
 
-/** With microseconds as decimals. */
+/** Draws a duration within the span, in milliseconds, with a resolution of one microsecond. */
 export function drawMs(random: RandomStream, { minMs, maxMs }: Span): number {
   return random.between(Math.round(minMs * 1_000), Math.round(maxMs * 1_000)) / 1_000;
 }
 
-/** With the messages of Node.js. */
+/** Returns an error with the code and message that Node.js gives to this failed system call. */
 export function systemError(code: 'EIO' | 'ENOSPC' | 'ENOENT', call: string): Error {
   const text = { EIO: 'i/o error', ENOSPC: 'no space left on device', ENOENT: 'no such file or directory' };
   return Object.assign(new Error(`${code}: ${text[code]}, ${call}`), { code });

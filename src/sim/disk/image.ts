@@ -1,6 +1,6 @@
 /**
- * The stored data of one directory: the records of the log, and the small files. Applying a change returns the reverse
- * change, so that the latest changes can be undone in any combination.
+ * The stored data of one data directory: the records of the log's database, and the other files. Applying a change
+ * returns its inverse, so that recent changes can be undone in any combination.
  */
 import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';
@@ -17,26 +17,26 @@ export type Change =
       readonly offset: number;
       readonly content: Uint8Array;
     }
-  /** null deletes the file. */
+  /** Replaces a whole file; a `content` of null deletes the file. */
   | { readonly kind: 'replace'; readonly name: string; readonly content: Uint8Array | null }
-  /** Replaces the whole database of the log; null deletes it. */
+  /** Replaces the log's whole database; `records` of null deletes the database. */
   | { readonly kind: 'log'; readonly records: OrderedRecords | null }
   | { readonly kind: 'folder'; readonly folder: 'directory' | 'log'; readonly there: boolean };
 
-/** Changes nothing. */
+/** An empty change, which is the inverse of a change that had no effect. */
 const NOTHING: Change = { kind: 'batch', deletes: [], puts: [] };
 
 export class DiskImage {
-  /** The directory exists. */
+  /** True if the data directory exists. */
   made = false;
-  /** The log's database exists. */
+  /** True if the log's database exists. */
   hasLog = false;
   records = new OrderedRecords();
   readonly files = new Map<string, Uint8Array>();
-  /** Buffers with spare room, so that a large file is not copied when it grows. */
+  /** The file buffers that were allocated with spare capacity, so that a growing file is not copied on every append. */
   readonly #roomy = new WeakSet<ArrayBufferLike>();
 
-  /** The copy shares only data that never changes. */
+  /** Returns an independent copy of the image. The copy shares only immutable records with the original. */
   copy(): DiskImage {
     const copy = new DiskImage();
     copy.become(this);
@@ -50,13 +50,13 @@ export class DiskImage {
     this.becomeLogOf(other);
   }
 
-  /** Takes the log of the other image and keeps its own files. */
+  /** Replaces this image's log database with a copy of the other image's. The other files stay as they are. */
   becomeLogOf(other: DiskImage): void {
     this.hasLog = other.hasLog;
     this.records = other.records.copy();
   }
 
-  /** Returns the reverse change. A change to a file whose folder does not exist has no effect. */
+  /** Applies the change and returns its inverse. A write into a folder that does not exist has no effect. */
   apply(change: Change): Change {
     switch (change.kind) {
       case 'folder':
@@ -81,7 +81,7 @@ export class DiskImage {
     }
   }
 
-  /** `position` counts the bits of the key, then those of the value. */
+  /** Flips one bit of the record at `position`. `bit` counts through the bits of the key, then those of the value. */
   flipRecordBit(position: number, bit: number): void {
     const record = this.records.at(position);
     if (record === undefined) throw new RangeError(`there is no record ${position}`);
@@ -135,7 +135,7 @@ export class DiskImage {
     return { kind: 'overwrite', name, offset, content: old };
   }
 
-  /** Does not change `file` itself. */
+  /** Returns the file's bytes extended by `content` at `offset`. The bytes of `file` itself are not changed. */
   #grown(file: Uint8Array, offset: number, content: Uint8Array): Uint8Array {
     const end = offset + content.length;
     const hasRoom = this.#roomy.has(file.buffer) && end <= file.buffer.byteLength && offset >= file.length;

@@ -1,15 +1,15 @@
 /**
- * The latest changes of an image, the newest last, each with its reverse. A crash reverses changes that were not
- * synced. A disk that loses acknowledged data also reverses synced ones.
+ * An undo log of the recent changes to a disk image, oldest first, each with its inverse. A power failure undoes
+ * changes that were not synced. A faulty disk that loses acknowledged data also undoes synced changes.
  */
 import type { Change, DiskImage } from './image.ts';
 
 export type Footing =
-  /** Permanently stored. */
+  /** The change is durable. */
   | 'synced'
-  /** In a cache: the next process finds it, but a power failure removes it. */
+  /** The change is in the page cache: the next process finds it, but a power failure may remove it. */
   | 'unsynced'
-  /** Acknowledged, but lost when the process that wrote it ends. */
+  /** The change was acknowledged, but is lost when the process that wrote it ends. */
   | 'doomed';
 
 interface Entry {
@@ -18,7 +18,7 @@ interface Entry {
   footing: Footing;
 }
 
-/** The number of changes that can be reversed. Older ones count as synced. */
+/** How many recent changes are kept for undoing. Older changes become permanent, as if they were synced. */
 const CHANGES_MAX = 64;
 
 export class Journal {
@@ -40,12 +40,12 @@ export class Journal {
       this.#entries.shift();
   }
 
-  /** A real sync writes the whole cache, because file systems commit their journal as a whole. */
+  /** Marks all cached changes as synced: a real sync flushes them all, as file systems commit their journal whole. */
   sync(): void {
     for (const entry of this.#entries) if (entry.footing === 'unsynced') entry.footing = 'synced';
   }
 
-  /** Reverses all changes that are not kept, in any combination. Returns their number. */
+  /** Undoes every change for which `isKept` returns false, wherever it is. Returns the number of undone changes. */
   keep(isKept: (entry: Readonly<Entry>) => boolean): number {
     const entries = this.#entries;
     const kept = entries.filter(isKept);
@@ -56,7 +56,7 @@ export class Journal {
     return entries.length - kept.length;
   }
 
-  /** The image was replaced, so its changes can no longer be reversed. */
+  /** Clears the undo log. Call this after the image was changed directly, which makes the stored inverses invalid. */
   forget(): void {
     this.#entries = [];
   }

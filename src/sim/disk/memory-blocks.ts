@@ -1,11 +1,14 @@
-/** Replaces the scratch file of a simulated node, whose memory is small on purpose. Reading a freed block throws. */
+/**
+ * An in-memory stand-in for the scratch file, to which a node moves values that exceed its memory budget. Simulated
+ * nodes have a tiny budget on purpose. Reading a freed block throws.
+ */
 import type { ColdBlock, ColdBlocks } from '../../kv/rows/cold-blocks.ts';
 
 export class MemoryBlocks implements ColdBlocks {
   readonly #blocks = new Map<ColdBlock, Uint8Array>();
   #written = 0;
 
-  /** The number of blocks. */
+  /** The number of blocks that were written and not yet freed. */
   get size(): number {
     return this.#blocks.size;
   }

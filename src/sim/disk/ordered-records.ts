@@ -1,6 +1,6 @@
 /**
- * Records in the order of their keys, in a sorted array. A log appends at the end or next to it, where inserting moves
- * little. Keys are compared as strings of their bytes, which is faster in V8 than comparing arrays.
+ * Records in the order of their keys, in a sorted array. Inserting is cheap, because a log writes at or near the end.
+ * Keys are compared as strings of their bytes, which is faster in V8 than comparing arrays.
  */
 import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 
@@ -27,7 +27,7 @@ export class OrderedRecords {
     return this.#rows.length;
   }
 
-  /** The copy shares its records, which never change: a new value is a new record. */
+  /** Returns a shallow copy. Sharing the records is safe, because a record is never changed, only replaced. */
   copy(): OrderedRecords {
     return new OrderedRecords(this.#rows);
   }

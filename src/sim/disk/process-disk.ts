@@ -1,6 +1,6 @@
 /**
- * The disk as one process sees it. Every operation ends in an event of the kernel. After the process has ended, no
- * operation ends any more.
+ * The simulated disk as one process sees it. Every operation completes in a later event of the kernel. Once the process
+ * has ended, its pending operations never complete.
  */
 import type {
   Disk,
@@ -24,27 +24,27 @@ import { SimulatedEngine } from './simulated-engine.ts';
 
 type Done = (error: Error | null) => void;
 
-/** The progress of a durable operation. A crash has different effects at each of these points. */
+/** One stage of a durable disk operation. A crash has different effects at each stage. */
 export interface DurableStep {
   readonly operation: Change['kind'];
-  /** A batch that removes the newest block: the log is truncated. */
+  /** True for a batch that deletes the newest block of log entries, that is, a truncation of the log. */
   readonly isCut: boolean;
-  /** A file of a snapshot. */
+  /** True if the operation writes or removes a file of a snapshot. */
   readonly isOfSnapshot: boolean;
   readonly moment:
     | 'begins'
-    /** In progress: after a crash the result is random. */
+    /** The write is in progress: whether it survives a crash is drawn at random. */
     | 'flies'
-    /** Durable, but not acknowledged yet. */
+    /** The write has reached the disk, but is not yet acknowledged to the process. */
     | 'lands';
 }
 
 export class ProcessDisk implements Disk {
-  /** The handler may crash the process at any of these points: a call of `detach` takes effect at once. */
+  /** Called at each stage of a durable operation. The handler may crash the process there by calling `detach`. */
   onStep: (step: DurableStep) => void = () => {};
   readonly #device: Device;
   readonly #kernel: Kernel;
-  /** In the order in which they began. */
+  /** The writes in progress, in the order in which they began. */
   readonly #flying = new Set<Flying>();
   #isGone = false;
 
@@ -62,7 +62,10 @@ export class ProcessDisk implements Disk {
     return new SimulatedPlace(this, this.#device, path);
   }
 
-  /** Ends the process. It gets no more results, and its lock is released. Further calls have no effect. */
+  /**
+   * Disconnects the ended process: releases its database lock and decides which of its unfinished writes survive. The
+   * process gets no more results. Further calls have no effect.
+   */
   detach(how: ProcessEnd): void {
     if (this.#isGone) return;
     this.#isGone = true;
@@ -72,7 +75,7 @@ export class ProcessDisk implements Disk {
     crash(this.#device, flying, how);
   }
 
-  /** Makes a change durable, or fails. */
+  /** Writes and syncs a change. `done` is called after the sync latency, with an error if `fate` says so. */
   change(change: Change, fate: Fate, done: Done): void {
     const flying: Flying = { change, fate, isCut: takesNewest(this.#device.image, change) };
     if (!this.#lives(flying, 'begins')) return;
@@ -81,7 +84,7 @@ export class ProcessDisk implements Disk {
     this.#kernel.schedule(this.#device.syncMs(), () => this.#land(flying, done));
   }
 
-  /** The same with a promise. */
+  /** Writes and syncs a change with a randomly drawn fate. Rejects if the write fails. */
   changed(change: Change): Promise<void> {
     return new Promise((resolve, reject) => {
       this.change(change, this.#device.drawFate(change), (error) => {
@@ -91,7 +94,7 @@ export class ProcessDisk implements Disk {
     });
   }
 
-  /** Calls `look` after a delay, and resolves with its result. */
+  /** Calls `look` after `delayMs` and resolves with its result. Never settles if the process has ended by then. */
   after<T>(delayMs: number, look: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#isGone) return;
@@ -116,12 +119,12 @@ export class ProcessDisk implements Disk {
     this.#flying.delete(flying);
     const error = this.#device.perform(flying.change, flying.fate);
     if (!this.#lives(flying, 'lands')) return;
-    // The callback may settle a promise.
+    // `done` may settle a promise, so the kernel must let promise callbacks run before the next event.
     this.#kernel.promised();
     done(error);
   }
 
-  /** Reports the progress. Returns false if the handler has ended the process. */
+  /** Reports a stage of a write to `onStep`. Returns false if the process has ended, perhaps through that handler. */
   #lives({ change, isCut }: Flying, moment: DurableStep['moment']): boolean {
     const isOfSnapshot = 'name' in change && snapshotOf(change.name) !== null;
     if (!this.#isGone) this.onStep({ operation: change.kind, isCut, isOfSnapshot, moment });
@@ -129,10 +132,10 @@ export class ProcessDisk implements Disk {
   }
 }
 
-/** Whether the change removes the newest blocks, as a truncation does. A compaction removes the oldest. */
+/** Whether the change deletes the newest block of log entries, as a truncation does but a compaction does not. */
 function takesNewest({ records }: DiskImage, change: Change): boolean {
   if (change.kind !== 'batch' || change.deletes.length === 0) return false;
-  // The state record comes after all blocks.
+  // The newest block of log entries is the second to last record; the last one is the state record.
   const newest = records.at(records.size - 2);
   return newest !== undefined && change.deletes.some((key) => keyText(key) === keyText(newest.key));
 }
@@ -173,7 +176,7 @@ class SimulatedPlace implements Place {
     return this.#process.after(this.#device.readMs(), () => []);
   }
 
-  /** LevelDB rewrites its log when it opens. So opening is a sync, and fails where a sync would. */
+  /** Opens the log's database. LevelDB writes and syncs when it opens, so opening is subject to write faults. */
   async openLog({ createIfMissing }: OpenEngineOptions): Promise<KeyValueEngine> {
     const device = this.#device;
     await this.#process.after(device.readMs(), () => {
@@ -192,7 +195,7 @@ class SimulatedPlace implements Place {
     return new SimulatedEngine(this.#process, device);
   }
 
-  /** Only the identity is kept of the data that is set aside. */
+  /** Simulates moving damaged data into the lost folder. Only the identity file is kept there; the rest is deleted. */
   async setAside(): Promise<void> {
     const device = this.#device;
     const names = await this.#process.after(device.readMs(), () => {
@@ -215,7 +218,7 @@ class SimulatedPlace implements Place {
   }
 
   close(): void {
-    // There is nothing to close.
+    // A simulated directory holds no handles, so there is nothing to close.
   }
 }
 
@@ -248,7 +251,7 @@ class SimulatedFiles implements FileEngine {
     return this.#process.changed({ kind: 'replace', name, content: null });
   }
 
-  /** Keeps a reference to the caller's bytes until they are written, as the operating system does. */
+  /** Writes into an existing file. `content` is not copied, so the caller must leave it unchanged until `done`. */
   overwrite(name: string, offset: number, content: Uint8Array, done: Done): void {
     const change: Change = { kind: 'overwrite', name, offset, content };
     const isThere = this.#device.image.files.has(name);

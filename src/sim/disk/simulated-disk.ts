@@ -20,7 +20,7 @@ const REFUSALS = ['read error', 'write error', 'no space'] as const;
 export class SimulatedDisk {
   readonly #device: Device;
 
-  /** `name` selects the random streams of this disk. */
+  /** `name` selects the random streams of this disk, so each disk of a run needs a different name. */
   constructor(name: string, random: RandomSource) {
     this.#device = new Device(name, random);
   }
@@ -35,8 +35,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Applies to new operations. Those in progress keep their result, but blocked ones continue when nothing is blocked
-   * any more.
+   * Changes the faults for new operations. Operations in progress keep their drawn result, but stuck syncs complete
+   * once `stuck` is false.
    */
   setFaults(faults: Partial<DiskFaults>): void {
     this.#device.setFaults(faults);
@@ -47,7 +47,7 @@ export class SimulatedDisk {
     return this.#device.counts;
   }
 
-  /** An operation has failed, so a process may end with IO_FAILED. */
+  /** True if a read or write on this disk has ever failed, which entitles a process to end with IO_FAILED. */
   get hasRefused(): boolean {
     return REFUSALS.some((kind) => this.injected.of(kind) > 0);
   }
@@ -57,17 +57,17 @@ export class SimulatedDisk {
     return inflict(this.#device, damage);
   }
 
-  /** The last batch contains a term or a vote that the watermark covers. */
+  /** True if the log's last batch has only a term or vote, no entries, and the watermark file covers that batch. */
   get endsInPromise(): boolean {
     return endsInPromise(this.#device);
   }
 
-  /** The last batch contains entries that the watermark does not cover yet. */
+  /** True if the log's last batch contains entries and the watermark file does not cover that batch yet. */
   get endsInUnrecordedEntries(): boolean {
     return endsInUnrecordedEntries(this.#device);
   }
 
-  /** The identity file is complete and has a genesis record. With it a node can get its data from the others. */
+  /** True if the identity file is intact and has a genesis record, which lets the node recover from its peers. */
   get knowsItsCluster(): boolean {
     const file = this.#device.image.files.get(IDENTITY_FILE);
     try {
@@ -82,7 +82,7 @@ export class SimulatedDisk {
     return this.#device.image.copy();
   }
 
-  /** Replaces all data with a copy, or only the log. */
+  /** Replaces the whole directory, or only the log's database, with the content of `image`. */
   restore(image: DiskImage, part: 'all' | 'log' = 'all'): void {
     const { image: own, journal, counts, lockedBy } = this.#device;
     if (lockedBy !== null) throw new Error('a process has the directory open');

@@ -7,13 +7,13 @@ import type { Change } from './image.ts';
 
 type Done = (error: Error | null) => void;
 
-/** The number of records that LevelDB returns at once. */
+/** The most records that one call of `page` returns, as with the real LevelDB. */
 const PAGE_RECORDS = 1_000;
 
 /** The process that has opened the database. */
 export interface EngineProcess {
   change(change: Change, fate: Fate, done: Done): void;
-  /** Resolves with the result after this time, unless the process has ended. */
+  /** Calls `result` after `ms` and resolves with its value. Never settles if the process has ended by then. */
   after<T>(ms: number, result: () => T): Promise<T>;
 }
 
@@ -23,8 +23,8 @@ export class SimulatedEngine implements KeyValueEngine {
   #isWriting = false;
   #isClosed = false;
   /**
-   * LevelDB's behaviour after a failed write (docs/storage.md). After a failed sync it refuses all later writes. If the
-   * disk was full, it acknowledges them and loses them at the next start.
+   * How the first failed write failed; null if none has. This mimics LevelDB (docs/storage.md): after a failed sync it
+   * refuses all later writes, and after a full disk it acknowledges later writes but loses them at the next start.
    */
   #failed: 'write error' | 'no space' | null = null;
 
@@ -50,7 +50,7 @@ export class SimulatedEngine implements KeyValueEngine {
     });
   }
 
-  /** Returns the content at the time of the call, like an iterator of LevelDB. */
+  /** Returns the records in [gte, lte] as they were at the time of the call, like a LevelDB iterator. */
   range(gte: Uint8Array, lte: Uint8Array, limit: number, reverse: boolean): Promise<readonly EngineRecord[]> {
     const records = this.#device.image.records.range(gte, lte, limit, reverse);
     return this.#process.after(this.#device.readMs(), () => {

@@ -1,23 +1,26 @@
 /**
- * Calculates how many of the latest batches a disk may lose without the node noticing. It follows the rules of the
- * watermark (storage/log/watermark.ts) and does not read its file: eight small batches or two groups may be above the
- * watermark.
+ * Calculates how many of the newest write batches a disk can lose without the node detecting it. The calculation
+ * follows the rules of the watermark (storage/log/watermark.ts) and does not read its file: up to eight small batches
+ * or two large ones may be newer than the watermark.
  */
 import type { HardState } from '../../raft/contract/types.ts';
 import { stateOf } from '../../storage/log/log-records.ts';
 import type { Change } from './image.ts';
 
 const SMALL_BYTES_MAX = 1_024;
-/** When this much is not recorded, the next batch waits. A group counts as seven small batches. */
+/**
+ * The log delays its next batch while the batches newer than the watermark have this total weight. A small batch weighs
+ * 1 and a large one weighs `GROUP`.
+ */
 const WINDOW = 8;
 const GROUP = WINDOW - 1;
 
-/** `batches` has all known batches, the newest last. */
+/** Returns how many of the newest batches the watermark may not cover yet. `batches` is ordered oldest first. */
 export function unvouched(batches: readonly Change[]): number {
   let count = 1;
   let size = 0;
   while (count < batches.length) {
-    // The newest batch does not count, because it was admitted in any case.
+    // Add up the weights of the batches before the newest one: they decided whether the newest could be written.
     const place = batches.length - 1 - count;
     size += isSmall(batches[place - 1], batches[place]) ? 1 : GROUP;
     if (size >= WINDOW) break;
@@ -26,7 +29,10 @@ export function unvouched(batches: readonly Change[]): number {
   return count;
 }
 
-/** If the size is unknown, the batch counts as small, so that more has to be missing. */
+/**
+ * Whether a batch has few bytes and changes neither term nor vote. In doubt a batch counts as small, which makes the
+ * fault remove more batches, so that the loss is certainly detectable.
+ */
 function isSmall(before: Change | undefined, batch: Change | undefined): boolean {
   if (batch?.kind !== 'batch') return true;
   const bytes = batch.puts.reduce((sum, { value }) => sum + value.length, 0);
@@ -35,7 +41,7 @@ function isSmall(before: Change | undefined, batch: Change | undefined): boolean
   return bytes <= SMALL_BYTES_MAX && !isPromise;
 }
 
-/** The state record is the last record of each batch. */
+/** Returns the term and vote that a batch stores in its state record, which is its last record; null if unreadable. */
 function hardStateIn(change: Change | undefined): HardState | null {
   const record = change?.kind === 'batch' ? change.puts.at(-1) : undefined;
   const state = record === undefined ? null : stateOf(record);

@@ -4,9 +4,9 @@ import { checkPromise } from './laws.ts';
 import { type Change, type DiskImage, EMPTY_DISK, type Happening, type NodeState } from './states.ts';
 
 /**
- * The behaviour of nodes as a table (state, event) → change, which is filled on demand. A core cannot be copied, but
- * its behaviour depends only on its events since the start. So a new row replays one such history, and is calculated
- * once, however many global states contain it.
+ * A transition table for single nodes, (node state, event) → change, which is filled on demand. A Raft core cannot be
+ * cloned, but its behaviour depends only on its events since its start. So a new transition is calculated by replaying
+ * those events on a fresh core, and only once, however many cluster states contain that node state.
  */
 export class Automaton {
   readonly #membership: Membership;
@@ -48,7 +48,10 @@ export class Automaton {
     return state;
   }
 
-  /** @throws any error of the core or a law, which is a finding. */
+  /**
+   * Returns the effect of an event on a node state, cached under `key`.
+   * @throws any error of the core or a law, which the exploration reports as a finding.
+   */
   change(state: NodeState, key: number, what: Happening): Change {
     const known = state.next.get(key);
     if (known !== undefined) return known;

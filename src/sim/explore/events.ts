@@ -4,7 +4,7 @@ import type { Automaton } from './automaton.ts';
 import { BUDGETS, type Budget } from './bounds.ts';
 import type { Event, GlobalState, Happening, NodeState } from './states.ts';
 
-/** The keys of events that are not the arrival of a message. For a message the key is its number. */
+/** Negative keys identify a node's own events in the transition table. A message's arrival has the message's number. */
 const PERSIST = -1;
 const CAMPAIGN = -2;
 const HEARTBEAT = -3;

@@ -12,23 +12,30 @@ import { Symmetry } from './symmetry.ts';
 export interface Stop {
   /** The most states to explore. */
   readonly states: number;
-  /** Called regularly; true ends the exploration. Lets the caller use a clock. */
+  /** Called regularly; returning true ends the exploration early, for example after a time limit. */
   readonly isEnough?: () => boolean;
   readonly onProgress?: (report: Report) => void;
 }
 
 export interface Report {
-  /** The number of states, where renamed nodes count as the same, and the number of steps to the furthest. */
+  /**
+   * The number of cluster states visited; states that differ only in node names count once. `depth` is the number of
+   * events that lead to the deepest state.
+   */
   readonly states: number;
   readonly depth: number;
   /** All states within the limits were explored. */
   readonly complete: boolean;
   readonly transitions: number;
-  /** The number of node states, of messages, and of histories that were replayed on the real core. */
+  /**
+   * The number of distinct single-node states. `messages` counts distinct messages, `replays` runs of the real core.
+   */
   readonly nodeStates: number;
   readonly messages: number;
   readonly replays: number;
-  /** The number of states with a committed entry. Without any, the exploration has shown little. */
+  /**
+   * The number of visited states in which an entry is committed. If it is 0, the limits were too tight to prove much.
+   */
   readonly committing: number;
   readonly finding: Finding | null;
 }
@@ -107,7 +114,7 @@ class Exploration {
     }
   }
 
-  /** Returns the state after the event, or null if it is outside of the limits or a law is broken. */
+  /** Returns the state after the event; null if the event changes nothing, exceeds the term limit or breaks a law. */
   #take(state: GlobalState, event: Event): GlobalState | null {
     const node = state.nodes[event.at];
     if (node === undefined) return null;

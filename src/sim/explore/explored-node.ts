@@ -20,8 +20,8 @@ const ELECTION_TIMEOUT_MS = 100;
 const WAKES_MAX = 8;
 
 /**
- * A real core with a disk that completes writes on command. Its clock advances only when a timer fires. The laws must
- * hold for any relation between the clocks of two nodes.
+ * A real Raft core with a model disk whose writes complete only when the exploration says so. The node's clock advances
+ * only when one of its timers fires, because the laws must hold however the clocks of nodes are related.
  */
 export class ExploredNode {
   readonly id: MemberId;
@@ -33,7 +33,7 @@ export class ExploredNode {
   #sent: Message[] = [];
   #now = 0;
   #wakeAt = 0;
-  /** The terms in which it became leader since the last call. */
+  /** The terms in which this node became leader since the last call of `takeNews`. */
   #elected: number[] = [];
 
   constructor(id: MemberId, membership: Membership, disk: DiskImage) {
@@ -61,14 +61,14 @@ export class ExploredNode {
     return this.#raft.status();
   }
 
-  /** Returns the same text for nodes that behave the same. */
+  /** Returns a text that identifies the node's state: nodes with equal texts react equally to all future events. */
   fingerprint(): string {
     const log = this.#log.map(nameOf);
     const disk = [this.#disk.hardState, this.#disk.entries.map(nameOf), this.#disk.commitHint];
     return `["${this.id}",${this.#raft.fingerprint(this.#now)},${JSON.stringify([log, disk])}]`;
   }
 
-  /** Returns the messages and the new leaderships since the last call. */
+  /** Returns the messages that the node has sent and the terms that it has won since the last call. */
   takeNews(): { readonly sent: readonly Message[]; readonly elected: readonly number[] } {
     const news = { sent: this.#sent, elected: this.#elected };
     this.#sent = [];
@@ -117,8 +117,8 @@ export class ExploredNode {
   }
 
   /**
-   * The answer to the pre-vote is invented. A node that would refuse it is equivalent to one that grants it and then
-   * changes its mind.
+   * Times the node out and grants its pre-vote with a made-up reply. This loses no behaviour: a peer that would refuse
+   * the pre-vote is equivalent to a peer that grants it and then refuses the real vote.
    */
   #campaign(): void {
     this.#ask();
@@ -192,7 +192,7 @@ export class ExploredNode {
     this.#obey(output);
   }
 
-  /** Storage and state machine answer at once. */
+  /** Completes the log reads and the applying of entries that the core asks for, without any delay. */
   #obey(output: Output): void {
     for (const fetch of output.fetches) this.#fetch(fetch);
     const through = output.apply[output.apply.length - 1]?.index;
@@ -204,7 +204,7 @@ export class ExploredNode {
   }
 }
 
-/** Returns a name that distinguishes the entry from others. */
+/** Returns a short text that identifies an entry at a given index: its term and, for a command, its value. */
 export function nameOf(entry: Entry): string {
   return entry.kind === 'command' ? `${entry.term}=${entry.data[0] ?? ''}` : `${entry.term}`;
 }
@@ -238,15 +238,15 @@ function isPreVote(message: Message): boolean {
   return message.type === 'preVote' || message.type === 'preVoteReply';
 }
 
-/** Removes the sender's clock, so that messages with the same content are equal. */
+/** Zeroes the timestamp of an outgoing message, so that messages with the same content compare as equal. */
 function leaving(message: Message): Message {
   return message.type === 'append' || message.type === 'appendReply' ? { ...message, sentAt: 0 } : message;
 }
 
 /**
- * Acknowledgements are treated as answers to a current request, because the time matters only to CheckQuorum and never
- * to a law. A refusal is treated as old. Otherwise its sender might seem to have lost entries that it has acknowledged
- * since.
+ * Sets the timestamp of an incoming append reply. An acknowledgement is dated as current, because the time matters only
+ * to CheckQuorum and never to a law. A refusal is dated as old; otherwise the leader might conclude that the follower
+ * has lost entries that it acknowledged after the refusal.
  */
 function arriving(message: Message): Message {
   if (message.type !== 'appendReply') return message;

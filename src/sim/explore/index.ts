@@ -1,3 +1,2 @@
-/** The exports of this folder. */
 export type { Bounds } from './bounds.ts';
 export { explore, type Finding, type Report, type Stop } from './explore.ts';

@@ -1,7 +1,7 @@
 import type { Message } from '../../raft/index.ts';
 import type { DiskImage, Memory, NodeState } from './states.ts';
 
-/** A law of the whole cluster is broken. Laws of a single node throw inside the core. */
+/** A cluster-wide invariant is violated. The invariants of a single node are asserted inside the Raft core. */
 export class ExploredLawBroken extends Error {
   override readonly name = 'ExploredLawBroken';
 }

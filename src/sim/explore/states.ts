@@ -2,7 +2,7 @@
 import type { Entry, HardState, MemberId, Message, Position } from '../../raft/index.ts';
 import type { Budget } from './bounds.ts';
 
-/** The events of one node. */
+/** An event that can happen to one node. */
 export type Happening =
   /**
    * An election timeout, after which the pre-vote succeeds. Messages of a pre-vote promise nothing, so they are left
@@ -15,12 +15,12 @@ export type Happening =
   | { readonly type: 'propose'; readonly value: number }
   /** The oldest open write becomes durable and is acknowledged. */
   | { readonly type: 'persist' }
-  /** The node restarts. The first `kept` of its open writes are on disk. */
+  /** The node crashes and restarts. The first `kept` of its unfinished writes have reached the disk. */
   | { readonly type: 'crash'; readonly kept: number }
-  /** The node has lost two elections, and a voter whose log ends at `ahead` has refused its vote. */
+  /** The node's pre-vote fails twice, and the peer `by` refuses it because the peer's log ends later, at `ahead`. */
   | { readonly type: 'refused'; readonly by: MemberId; readonly ahead: Position };
 
-/** What remains after a crash. */
+/** The durable state of a node, which survives a crash. */
 export interface DiskImage {
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
@@ -39,10 +39,12 @@ export interface NodeState {
   readonly openWrites: number;
   readonly committed: number;
   readonly last: { readonly index: number; readonly term: number };
-  /** The names of the entries in memory and on disk. */
+  /**
+   * The node's log in memory, with each entry as the text of `nameOf`. `onDisk` is the durable log in the same form.
+   */
   readonly log: readonly string[];
   readonly onDisk: readonly string[];
-  /** How to reproduce the state: start from this disk, then apply these events. */
+  /** The disk at the node's last start. Starting from it and replaying `history` reproduces this state. */
   readonly origin: DiskImage;
   readonly history: readonly Happening[];
   readonly next: Map<number, Change>;
@@ -51,30 +53,30 @@ export interface NodeState {
 /** The effect of one event on one node. */
 export interface Change {
   readonly to: NodeState;
-  /** The numbers of the sent messages. */
+  /** The messages that the node sent, by their numbers in the `Automaton`. */
   readonly sent: readonly number[];
-  /** The terms in which it became leader. */
+  /** The terms in which the node became leader during this event. */
   readonly elected: readonly number[];
 }
 
-/** A possible next event of the node at position `at`. */
+/** A possible next event in the cluster. `at` is the index of the affected node in `GlobalState.nodes`. */
 export interface Event {
   readonly at: number;
   readonly what: Happening;
-  /** Identifies the event. */
+  /** The key of this event in the node state's transition table, `NodeState.next`. */
   readonly key: number;
   readonly costs: Budget | null;
-  /** The message that the event consumes. */
+  /** The number of the message that the event removes from the network; null if it removes none. */
   readonly takes: number | null;
 }
 
-/** The part of the history that the laws need. */
+/** What the laws must remember about earlier states: past leaders and committed entries. */
 export interface Memory {
   /** Terms that have had a leader. */
   readonly led: readonly number[];
-  /** The names of the committed entries from index 1 on. */
+  /** The committed entries from index 1 on, each as the text of `nameOf`. */
   readonly committed: readonly string[];
-  /** The term in which each of them was committed. */
+  /** For each entry of `committed`, the term in which it was committed. */
   readonly committedIn: readonly number[];
 }
 
@@ -82,11 +84,11 @@ export interface Memory {
 export interface GlobalState {
   readonly nodes: readonly NodeState[];
   /**
-   * The numbers of the messages in transit, ascending and without duplicates. Equal messages arrive as one, or as a
-   * repetition.
+   * The numbers of the messages in transit, ascending and without duplicates. Equal messages in transit are merged; a
+   * second delivery is explored through the `repeats` budget.
    */
   readonly flying: readonly number[];
-  /** The rest of each limit, in the order of BUDGETS. */
+  /** How many events of each limited kind may still happen, in the order of BUDGETS. */
   readonly left: readonly number[];
   readonly memory: Memory;
   readonly depth: number;

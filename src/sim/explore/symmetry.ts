@@ -23,7 +23,9 @@ export class Symmetry {
     return key;
   }
 
-  /** Adds hashes, because the order of nodes and messages does not matter. */
+  /**
+   * Returns the state's hash under one renaming. Hashes of nodes and messages are summed, so their order is ignored.
+   */
   #keyOf({ nodes, flying }: GlobalState, renaming: Renaming, rest: Hash): number {
     let { high, low } = rest;
     for (const node of nodes) {
@@ -40,7 +42,9 @@ export class Symmetry {
     return (high & 0x1fffff) * 2 ** 32 + (low >>> 0);
   }
 
-  /** The hash of everything that does not contain names. */
+  /**
+   * Returns the hash of the parts of a state that contain no node names: the remaining budgets and the laws' memory.
+   */
   #restOf({ left, memory }: GlobalState): Hash {
     const text = `${left.join()} ${memory.led.join()} ${memory.committed.join()} ${memory.committedIn.join()}`;
     const known = this.#rests.get(text);
@@ -51,7 +55,7 @@ export class Symmetry {
   }
 }
 
-/** The hashes of node states and messages after a renaming. Each is calculated once. */
+/** One permutation of the node names, with a cache of the hashes of node states and messages under that permutation. */
 class Renaming {
   readonly #rename: (text: string) => string;
   readonly #nodes: Hash[] = [];
@@ -83,7 +87,7 @@ class Renaming {
   }
 }
 
-/** Lists are ordered by node id, so a renaming that swaps two ids must also swap their positions. */
+/** Sorts the per-node lists in a JSON fingerprint by node name, because a renaming may have changed their order. */
 function inOrder(text: string): string {
   return JSON.stringify(ordered(JSON.parse(text)));
 }

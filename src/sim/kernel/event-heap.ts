@@ -1,13 +1,13 @@
-/** Events in the order of their time. Events of the same time are in the order in which they were scheduled. */
+/** A scheduled event. Events are ordered by `atMs`; events with the same time run in the order of scheduling. */
 
 export interface Scheduled {
   readonly atMs: number;
   readonly order: number;
-  /** null after it was cancelled. */
+  /** The callback to run; null once the event has been cancelled. */
   task: (() => void) | null;
 }
 
-/** A binary heap. Cancelled events stay in it until their time and are then skipped. */
+/** A binary min-heap of scheduled events. A cancelled event stays in the heap until it is due and is then skipped. */
 export class EventHeap {
   readonly #slots: Scheduled[] = [];
   #order = 0;

@@ -7,10 +7,10 @@
  */
 import { EventHeap } from './event-heap.ts';
 
-/** If so many events have the same time, a task schedules itself for "now" again and again. */
+/** More events than this at one virtual time end the run as a busy loop: a task keeps scheduling itself for "now". */
 const EVENTS_AT_ONCE_MAX = 200_000;
 
-/** Cancels a scheduled call. Has no effect after the call. */
+/** Cancels a scheduled task. Has no effect once the task has run. */
 export type Cancel = () => void;
 
 export class Kernel {
@@ -38,22 +38,22 @@ export class Kernel {
     };
   }
 
-  /** Call this when a promise is settled: its reactions run before the next event. */
+  /** Call this whenever a promise is settled, so that the kernel lets its callbacks run before the next event. */
   readonly promised = (): void => {
     this.#promised = true;
   };
 
-  /** Ends the run with this error. Used where no caller can catch it. Only the first error counts. */
+  /** Makes `run` reject with this error. For errors that no caller could catch. Only the first error is reported. */
   readonly fail = (error: unknown): void => {
     this.#failure ??= { error };
   };
 
-  /** Runs all events up to and including `untilMs`. Rejects with the error of an event. */
+  /** Runs all events up to and including the virtual time `untilMs`. Rejects if an event throws or calls `fail`. */
   async run(untilMs: number): Promise<void> {
     for (;;) {
       if (this.#promised) {
         this.#promised = false;
-        // A macrotask runs after all microtasks, including those that they create.
+        // Wait for all pending promise callbacks: setImmediate fires only after the microtask queue is empty.
         await new Promise<void>((resolve) => setImmediate(resolve));
       }
       if (this.#failure !== null) throw this.#failure.error;

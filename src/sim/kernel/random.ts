@@ -12,7 +12,7 @@ export interface RandomStream {
   between(min: number, max: number): number;
   /** Returns true with this probability in percent, which may have two decimals. */
   chance(percent: number): boolean;
-  /** Throws on an empty list. */
+  /** Returns a random item. Throws if the list is empty. */
   pick<T>(items: readonly T[]): T;
   bytes(count: number): Uint8Array;
 }
@@ -25,7 +25,7 @@ export class RandomSource {
     this.seed = seed >>> 0;
   }
 
-  /** Two streams with the same name have the same draws, so each use needs its own name. */
+  /** Returns a new random stream. Streams with the same name yield the same numbers, so each use needs its own name. */
   stream(name: string): RandomStream {
     return new CountedStream(mix(this.seed ^ hashOf(name)), mix(hashOf(name) + 0x9e3779b9));
   }
@@ -46,7 +46,7 @@ class CountedStream implements RandomStream {
     return mix(mix(this.#count ^ this.#salt) ^ this.#key);
   }
 
-  /** The bias of the remainder is below bound / 2^32. */
+  /** Returns a whole number in [0, bound). The modulo bias is negligible: less than bound / 2^32. */
   below(bound: number): number {
     if (!Number.isInteger(bound) || bound < 1 || bound > 2 ** 32)
       throw new RangeError(`no draw below ${bound}`);

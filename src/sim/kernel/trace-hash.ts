@@ -11,7 +11,7 @@ export class TraceHash {
     this.#take(0xffff);
   }
 
-  /** Accepts whole numbers and fractions. */
+  /** Adds a number to the hash. The number may have a fractional part. */
   number(value: number): void {
     this.#take(value >>> 0);
     this.#take(Math.floor(value / 2 ** 32) >>> 0);
@@ -19,7 +19,7 @@ export class TraceHash {
   }
 
   bytes(bytes: Uint8Array): void {
-    // The same as `#take`, but with local variables, because every frame of a history passes through here.
+    // `#take` is inlined here with local variables for speed: every network frame of a run passes through this loop.
     let a = this.#a;
     let b = this.#b;
     for (const byte of bytes) {
@@ -36,7 +36,7 @@ export class TraceHash {
     return [this.#a, this.#b].map((lane) => (lane >>> 0).toString(16).padStart(8, '0')).join('');
   }
 
-  /** Two lanes of FNV-1a, where the first also changes the second. */
+  /** Mixes a word into two 32-bit FNV-1a style hashes. The first hash is also mixed into the second. */
   #take(word: number): void {
     this.#a = Math.imul(this.#a ^ word, PRIME_A);
     this.#b = Math.imul(this.#b ^ word ^ (this.#a >>> 15), PRIME_B);

@@ -21,7 +21,7 @@ import { ShadowLogs } from './shadow-logs.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 import { VotesForAsGood } from './votes-for-as-good.ts';
 
-/** The data that the laws share. It is updated before they are called. */
+/** The records that several laws read. Each observation updates them before any law sees that observation. */
 export interface Books {
   readonly shadows: ShadowLogs;
   readonly history: CommitHistory;
@@ -34,7 +34,8 @@ export function newBooks(): Books {
 }
 
 /**
- * If one observation breaks two laws, the first one is reported. So laws about causes come before those about effects.
+ * Creates the laws in the order of checking. If one observation breaks two laws, only the first is reported, so laws
+ * about causes come before laws about their effects.
  */
 export function lawsFor(voters: readonly MemberId[], books: Books, budget: MessageBudgetOptions): Law[] {
   const { shadows, history, hashes } = books;
@@ -65,13 +66,13 @@ export class Laws {
   readonly #hearers: Readonly<Record<ObservationType, readonly Law[]>>;
   #broken: LawBroken | null = null;
 
-  /** `more` has laws that need to know the faults. */
+  /** `more` adds further laws, such as those that need to know the run's fault schedule. */
   constructor(voters: readonly MemberId[], budget: MessageBudgetOptions, more: readonly Law[] = []) {
     this.#books = newBooks();
     this.#hearers = byType([...lawsFor(voters, this.#books, budget), ...more]);
   }
 
-  /** The first broken law. The code under test may have caught the error. */
+  /** The first violation of a law, or null. It is kept here because the code under test may catch the thrown error. */
   get broken(): LawBroken | null {
     return this.#broken;
   }
@@ -81,7 +82,7 @@ export class Laws {
     return this.#books.history.lastIndex;
   }
 
-  /** @throws LawBroken */
+  /** Passes an observation to all laws that listen for its type. @throws LawBroken */
   observe(observation: Observation, nowMs: number): void {
     this.#books.shadows.observe(observation);
     this.#books.history.observe(observation);

@@ -1,6 +1,6 @@
 /**
  * A process applies every entry exactly once, in the order of the log, from 1 (Raft §5.3). Its state machine is in
- * memory, so a new process begins again, or after its snapshot.
+ * memory, so a new process starts again at index 1, or after the last entry of its snapshot.
  *
  *   n1 applies 1, 2, 2       <- broken: an increment counts twice
  *   n1 applies 1, 3          <- broken: a write is missing

@@ -1,20 +1,23 @@
 /**
- * A bounded read is never older than it reports: its state contains everything that any node had applied by then, and
- * that may have been acknowledged. The age is measured in true time, with an allowance for the time that a slow clock
- * misses.
+ * A read with bounded staleness is never older than the age that it reports. Its state contains every entry that any
+ * node had applied that long ago, because such an entry may have been acknowledged. The age is checked in true
+ * (simulator) time, with an allowance for slow clocks.
  */
 import type { LogIndex } from '../../raft/index.ts';
 import { lowerBoundOf } from '../linearizability/witness/lower-bound.ts';
 import { LawBroken, type Law, type Observation } from './law.ts';
 
-/** Each step is at most 0.95 of the one before it, so the omitted rest is less than 20 of these. */
+/**
+ * The iteration in `#trueAgeMs` stops when a step adds less than this. Each step is at most 0.95 times the previous
+ * step, so all omitted steps add up to less than 20 times this value.
+ */
 const CLOSE_ENOUGH_MS = 0.01;
 
 export class BoundedAge implements Law {
   readonly name = 'a bounded read is as fresh as it says';
   readonly hears = ['applied', 'answered'] as const;
   readonly #behindMs: (fromMs: number, toMs: number) => number;
-  /** For each index, when it was first applied on any node. Both lists are ascending. */
+  /** `#atMs[i]` is the time at which `#indexes[i]` was first applied on any node. Both lists are ascending. */
   readonly #atMs: number[] = [];
   readonly #indexes: LogIndex[] = [];
 
@@ -39,8 +42,8 @@ export class BoundedAge implements Law {
   }
 
   /**
-   * Returns the longest true time in which a clock may have advanced by `ageMs`. The time that a clock misses is also
-   * measured too short, and so on.
+   * Returns the longest true duration, ending now, that a slow clock may have measured as `ageMs`. Adding the time that
+   * the clock lost lengthens the interval, in which it lost still more, so the result is found by iteration.
    */
   #trueAgeMs(ageMs: number, nowMs: number): number {
     for (let longest = ageMs; ; ) {

@@ -1,7 +1,7 @@
 /**
- * A learner becomes a voter only after it has caught up: it has stored everything that the leader knew to be committed two
- * seconds earlier (dissertation §4.2.1). The leader itself requires what was committed when it last looked, every half a
- * second. Its clock may be slow, so the law allows for more.
+ * A learner becomes a voter only after it has caught up: it has stored everything that the leader knew to be committed
+ * two seconds earlier (dissertation §4.2.1). The leader checks its learners every half second, against the commit index
+ * of its previous check. The law allows two seconds, because the leader's clock may be slow.
  *
  * Data is safe without this rule. But a majority that needs the new voter could not commit anything until it has
  * received the rest of the log, so the cluster would stop for that time.
@@ -16,11 +16,11 @@ import type { ShadowLogs } from './shadow-logs.ts';
 
 const LAG_MS = 2_000;
 const SAMPLE_MS = 100;
-/** A longer gap between two turns counts as this much: the process was paused, and could not look. */
+/** The most time that a gap between two turns of the leader counts for: a paused leader cannot check its learners. */
 const GAP_MS = 100;
 
 interface Sample {
-  /** By `awakeMs`. */
+  /** When the sample was taken, on the leader's `awakeMs` clock, which leaves out pauses of the process. */
   readonly atMs: number;
   readonly committed: LogIndex;
 }
@@ -29,9 +29,9 @@ class Known {
   status: RaftStatus | null = null;
   turnedAtMs = 0;
   awakeMs = 0;
-  /** The oldest one is the newest that is older than `LAG_MS`. */
+  /** Samples of the leader's commit index, oldest first. Only one sample older than `LAG_MS` is kept. */
   readonly samples: Sample[] = [];
-  /** The end of the longest log that was ever on its disk. A disk that has lost data is no fault of the leader. */
+  /** The highest index that was ever on this node's disk. Later data loss is ignored: the leader cannot know of it. */
   stored: LogIndex = 0;
 }
 

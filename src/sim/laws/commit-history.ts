@@ -12,7 +12,7 @@ import type { NodeShadow, ShadowLogs } from './shadow-logs.ts';
 export class CommitHistory {
   readonly #shadows: ShadowLogs;
   readonly #terms: Term[] = [];
-  /** For the leader of each term, the highest index that it was the first to report as committed. */
+  /** For each term, the highest index that a node in that term was the first to report as committed. */
   readonly #highest = new Map<Term, LogIndex>();
   #claimant: MemberId | null = null;
   #committedIn: Term | null = null;
@@ -31,8 +31,8 @@ export class CommitHistory {
   }
 
   /**
-   * The term of the leader whose commit index first ended at the last entry. null if it is unknown, because entries
-   * were applied before any index was reported.
+   * The term of the leader that first reported `lastIndex` as its commit index. null if that term is unknown, for
+   * example because a node applied the entry before any leader reported it.
    */
   get committedIn(): Term | null {
     return this.#committedIn;
@@ -75,7 +75,7 @@ export class CommitHistory {
     }
   }
 
-  /** If the claim goes beyond the known part of the node's log, it waits until more is known. */
+  /** Extends the history up to a node's reported commit index, but only as far as that node's log is known so far. */
   #claim(node: MemberId, committed: LogIndex): void {
     if (committed <= this.lastIndex) return;
     const shadow = this.#shadows.of(node);

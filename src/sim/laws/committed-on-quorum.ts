@@ -4,8 +4,8 @@
  *
  * This law reads the disks and not the acknowledgements. So it detects a sync that was reported too early and a
  * majority that was counted wrongly. It also detects a stored commit index that was never reached, which would be
- * served as data after a restart. The log determines who votes (electorate.ts). A node whose disk has lost data counts
- * with its earlier data while it is a voter, because it returns as another member.
+ * served as data after a restart. The log determines who votes (electorate.ts). A voter whose disk has lost data still
+ * counts with the data that it had, because the node rejoins as a different member.
  *
  *   disks   n1 1@1 2@1 3@1    n2 1@1 2@1    n3 1@1
  *   n1 sends commit 2       allowed: n1 and n2 have 2@1
@@ -45,7 +45,7 @@ export class CommittedOnQuorum implements Law {
     if (this.#history.lastIndex > this.#judged) this.#judge(nowMs);
   }
 
-  /** Checking the newest entry of each membership is enough. Log Matching covers the earlier ones. */
+  /** Checks the newest committed entry and each newly committed membership entry. Log Matching covers the rest. */
   #judge(nowMs: number): void {
     const { lastIndex } = this.#history;
     const changes = this.#electorate.changesIn(this.#judged, lastIndex);
@@ -66,7 +66,9 @@ export class CommittedOnQuorum implements Law {
     );
   }
 
-  /** Returns a group of voters without a majority for the entry, or null. */
+  /**
+   * Returns a set of voters of which no majority has the entry at `index` on disk; null if the entry has its quorum.
+   */
   #lackOf(index: LogIndex): Lack | null {
     const term = this.#history.termAt(index) ?? 0;
     const holds = (voter: MemberId): boolean => this.#shadows.of(voter).disk.log.termAt(index) === term;

@@ -27,7 +27,10 @@ export class Electorate {
     this.#history = history;
   }
 
-  /** If a node's first directory was damaged before the cluster was founded, its next incarnation is the founder. */
+  /**
+   * Takes the founding voters from the log of a starting node. They can differ from the expected founders: if a node's
+   * first directory was damaged before the cluster was founded, its next incarnation is the founder.
+   */
   started({ memberships: [first] }: DurableState): void {
     if (first?.index === 0) this.#founders = first.membership;
   }
@@ -37,14 +40,14 @@ export class Electorate {
       if (entry.kind === 'membership') this.#changes.set(`${entry.index}@${entry.term}`, entry);
   }
 
-  /** Returns the groups that each need a majority for the entry. */
+  /** Returns the sets of voters in each of which a majority must have the entry: two for a joint membership entry. */
   halvesFor(index: LogIndex): readonly (readonly MemberId[])[] {
     const last = this.#committedIn(0, index).at(-1);
     const { voters, outgoing } = last?.membership ?? this.#founders;
     return last?.index === index && outgoing.length > 0 ? [voters, outgoing] : [voters];
   }
 
-  /** Returns the indexes of changed memberships after `after` and up to `through`. */
+  /** Returns the indexes of the committed membership entries in (after, through]. */
   changesIn(after: LogIndex, through: LogIndex): readonly LogIndex[] {
     return this.#committedIn(after, through).map(({ index }) => index);
   }

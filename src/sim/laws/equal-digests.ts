@@ -17,7 +17,7 @@ interface Taken {
 export class EqualDigests implements Law {
   readonly name = 'equal digests';
   readonly hears = ['applied', 'restored'] as const;
-  /** By index. */
+  /** The first digest that was reported for each log index, and the node that reported it. */
   readonly #taken = new Map<number, Taken>();
 
   observe(observation: Observation, nowMs: number): void {

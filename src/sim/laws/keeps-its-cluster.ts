@@ -13,7 +13,7 @@ import { type Law, LawBroken, type Observation } from './law.ts';
 export class KeepsItsCluster implements Law {
   readonly name = 'a node remembers its cluster';
   readonly hears = ['opened', 'founded'] as const;
-  /** By directory. */
+  /** The id of the cluster that each data directory has joined, by directory. */
   readonly #clusters = new Map<string, string>();
 
   observe(observation: Observation, nowMs: number): void {

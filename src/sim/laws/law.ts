@@ -1,5 +1,5 @@
 /**
- * The input of a law, and the error for a broken one.
+ * The input of a law, and the error for a broken law. A law is an invariant that the simulator checks.
  *
  * A law sees the events of all nodes in their true order and judges the cluster as a whole. It relies on stored data
  * and sent messages rather than on what a node reports about itself.
@@ -18,14 +18,14 @@ import type {
 
 /** An event of one node. */
 export type Observation =
-  /** The data directory with this incarnation was opened and knows this cluster; null if it knows none yet. */
+  /** The node has opened a data directory. `cluster` is the cluster id stored in it, or null if there is none yet. */
   | {
       readonly type: 'opened';
       readonly node: MemberId;
       readonly directory: string;
       readonly cluster: string | null;
     }
-  /** From now on the node belongs to this cluster, with this directory. */
+  /** The node's data directory belongs to this cluster from now on. */
   | {
       readonly type: 'founded';
       readonly node: MemberId;
@@ -33,7 +33,8 @@ export type Observation =
       readonly cluster: string;
     }
   /**
-   * `entries` is the whole log that was found. Compacted entries were committed and are taken from the committed log.
+   * The node has opened its log. `entries` is the whole log from index 1: the simulator fills in compacted entries from
+   * its own record of the committed log.
    */
   | {
       readonly type: 'started';
@@ -41,18 +42,18 @@ export type Observation =
       readonly recovered: DurableState;
       readonly entries: readonly Entry[];
     }
-  /** The state machine already contains everything up to this entry, from a snapshot. */
+  /** The node has restored its state machine from a snapshot that contains all entries up to `last`. */
   | { readonly type: 'restored'; readonly node: MemberId; readonly last: Position; readonly digest: string }
   /**
-   * The process has crashed or stopped. Its memory is lost. Writes that were not durable may survive in order, each as
-   * a whole or not at all.
+   * The node's process has crashed or stopped, and its memory is lost. A prefix of the writes that were not yet durable
+   * may survive, each write as a whole or not at all.
    */
   | { readonly type: 'ended'; readonly node: MemberId }
   /** A write was passed to the disk. */
   | { readonly type: 'persist'; readonly node: MemberId; readonly write: Write }
-  /** All writes up to this one are synced. Reported before the node is notified. */
+  /** All writes up to the sequence number `through` are synced. The laws learn this before the node does. */
   | { readonly type: 'durable'; readonly node: MemberId; readonly through: WriteSeq }
-  /** The log was read from this index on, with this result. */
+  /** The node has read its log from index `from` on and got these entries. */
   | {
       readonly type: 'read';
       readonly node: MemberId;
@@ -61,35 +62,35 @@ export type Observation =
     }
   /** A raft message was sent. */
   | { readonly type: 'sent'; readonly node: MemberId; readonly message: Message }
-  /** `digest` is that of the state after the entry, if it was calculated. */
+  /** The node has applied an entry. `digest` is the hash of its state afterwards, or null if none was calculated. */
   | {
       readonly type: 'applied';
       readonly node: MemberId;
       readonly entry: Entry;
       readonly digest: string | null;
     }
-  /** A bounded read was answered from the state at `applied`. `ageMs` is its reported maximum age. */
+  /** The node has answered a bounded read from its state at index `applied`, claiming an age of at most `ageMs`. */
   | { readonly type: 'answered'; readonly node: MemberId; readonly applied: LogIndex; readonly ageMs: number }
-  /** A turn of the loop has ended. */
+  /** A turn of the node's event loop has ended, with this Raft status. */
   | { readonly type: 'turned'; readonly node: MemberId; readonly status: RaftStatus };
 
 export type ObservationType = Observation['type'];
 
 export interface Law {
   readonly name: string;
-  /** Only these observations are passed to the law, because `turned` and `sent` are very frequent. */
+  /** The types of observations that the law gets. Filtering saves time, as `turned` and `sent` are very frequent. */
   readonly hears: readonly ObservationType[];
-  /** @throws LawBroken */
+  /** Checks one observation. @throws LawBroken */
   observe(observation: Observation, nowMs: number): void;
 }
 
 /** The cluster has broken a law. The message names the law, the node and the time, and describes the event. */
 export class LawBroken extends Error {
   readonly law: string;
-  /** A member id, or the name of a node. */
+  /** The member id or name of the node that broke the law; null if no single node did. */
   readonly node: string | null;
   readonly atMs: number;
-  /** The description without law, node and time. */
+  /** What happened: the error message without the law, the node and the time. */
   readonly sentence: string;
 
   constructor(law: string, node: string | null, atMs: number, sentence: string) {

@@ -1,9 +1,9 @@
 /**
  * A lease ends in time: at most its time to live, one failover and one second after its last renewal. This is measured
- * from the committed log and the true times at which its entries were committed. Two kinds of time do not count: when
- * disks are slow, since the end of a lease needs them too, and when no leader could commit. The latter lies between two
- * commits of different terms, and between two that are far apart, because a leader with leases writes a stamp several
- * times a second.
+ * from the committed log and the true times at which its entries were committed. Time with faults does not count, since
+ * expiring a lease needs working disks and links too. Nor does time in which no leader could commit: between two
+ * commits of different terms, or between two commits that are far apart. (While leases exist, a working leader commits
+ * an entry with its time, a stamp, several times a second.)
  *
  *   committed at      1,000          1,250     1,500 │ 2,300 │ 2,550        3,400
  *                     renewed, 1 s   stamp     stamp │ new   │ stamp        expired
@@ -22,15 +22,18 @@ export interface TimedEntry extends CommittedEntry {
 export interface LeaseTimes {
   /** The number of leases that ended because they were not renewed. */
   readonly ended: number;
-  /** The longest delay after the time to live, without time in which no leader could commit. */
+  /** The most that a lease expired after its time to live, not counting time in which no leader could commit. */
   readonly lateMsMax: number;
 }
 
 export const LATE_MS_MAX = 1_000;
-/** The interval of the leader's stamps and of its checks, plus a sync and a round trip. */
+/**
+ * The longest gap between two commits of a working leader while leases exist: the interval of its time stamps and
+ * expiry checks, plus a sync and a round trip. A longer gap counts as time without a leader.
+ */
 const QUIET_MS_MAX = 400;
 
-/** A lease since it was granted or last renewed. */
+/** A lease's time to live, and when it was last granted or renewed: in true time (`atMs`) and `LedTime` (`ledMs`). */
 interface Renewed {
   readonly ttlMs: number;
   readonly atMs: number;
@@ -38,8 +41,8 @@ interface Renewed {
 }
 
 /**
- * `calmMs` returns how much of the time in between was free of faults, and `behindMs` how far the leaders' clocks may
- * have fallen behind. @throws LawBroken
+ * Checks that every lease in the log expired on time. For an interval, `calmMs` returns how much of it was free of
+ * faults, and `behindMs` returns how much time the leaders' clocks may have lost in it. @throws LawBroken
  */
 export function checkLeaseTimes(
   log: readonly TimedEntry[],
@@ -90,7 +93,7 @@ function namedBy(operation: LeaseOperation, { index }: TimedEntry, ordinal: numb
   return [operation.id === 0n ? (BigInt(index) << 20n) + BigInt(ordinal) : operation.id];
 }
 
-/** The time in which a leader could commit, as far as the log shows. */
+/** Adds up the fault-free time, in milliseconds, in which the log shows that a leader was able to commit. */
 class LedTime {
   readonly #calmMs: (fromMs: number, toMs: number) => number;
   #ms = 0;

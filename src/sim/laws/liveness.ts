@@ -1,7 +1,7 @@
 /**
- * What must happen after the faults of a majority have ended. Other laws are broken by an event; this one is broken by
- * the absence of one. So the simulator reports when faults begin and end, and on which nodes (the core), and calls
- * `check` regularly.
+ * Liveness: what must happen once a majority is free of faults again. This law is broken when an expected event does
+ * not occur in time. So the simulator reports when faults begin and end and which nodes are healthy (here called the
+ * core), and calls `check` regularly.
  *
  *   healed ────── leaderWithinMs ────▶ one leader that all running nodes of the core follow, and it stays
  *          ────── progressWithinMs ──▶ a client's write is acknowledged
@@ -19,7 +19,7 @@ export interface LivenessOptions {
   readonly convergeWithinMs: number;
 }
 
-/** The limits in election timeouts: 4 until there is a leader, and 4 more until clients notice it. */
+/** Returns the deadlines after healing: 4 election timeouts for a leader, 8 for a write and for convergence. */
 export function livenessOptions(electionTimeoutMaxMs: number): LivenessOptions {
   return {
     leaderWithinMs: 4 * electionTimeoutMaxMs,
@@ -43,7 +43,7 @@ const LEADER = 'a leader after healing';
 const STABLE = 'a stable leader';
 const PROGRESS = 'progress after healing';
 const CONVERGE = 'convergence';
-/** Longer than a heartbeat and a sync take together without faults. */
+/** How long the last commit may take to reach all nodes: longer than a heartbeat plus a sync without faults. */
 const IN_FLIGHT_MS = 500;
 
 export class Liveness {
@@ -57,21 +57,23 @@ export class Liveness {
     digestAt: 0,
     digest: null,
   }));
-  /** null while there are faults. */
+  /** When the faults last ended; null while there are faults. */
   #healedAtMs: number | null = null;
   #loadStoppedAtMs: number | null = null;
   #core: readonly MemberId[] = [];
   #progressed = false;
-  /** The highest applied index of any node, and since when. */
+  /** The highest index that any node has applied, and when that index was first reached. */
   #top = { applied: 0, atMs: 0 };
-  /** The leadership that must remain, once the time for finding a leader is over. */
+  /**
+   * The leader and term that must not change until the next fault. Set when the deadline for an election has passed.
+   */
   #stable: { readonly term: number; readonly leader: MemberId } | null = null;
 
   constructor(options: LivenessOptions) {
     this.#options = options;
   }
 
-  /** From now on these nodes have no faults. Nothing is required of the others, which stay down, paused or isolated. */
+  /** Reports that the nodes in `core` have no faults from now on. Nothing is required of the other nodes. */
   healed(core: readonly MemberId[], nowMs: number): void {
     this.#healedAtMs = nowMs;
     this.#core = core;
@@ -80,22 +82,22 @@ export class Liveness {
     this.#stable = null;
   }
 
-  /** Faults begin again. Nothing is required until the next call of `healed`. */
+  /** Reports that faults begin again. No liveness is required until the next call of `healed`. */
   disturbed(): void {
     this.#healedAtMs = null;
   }
 
-  /** A client's write was acknowledged. */
+  /** Reports that a client's write was acknowledged, which proves progress. */
   acknowledged(): void {
     this.#progressed = true;
   }
 
-  /** The clients have stopped writing. */
+  /** Reports that the clients have stopped writing, so the nodes must now converge. */
   loadStopped(nowMs: number): void {
     this.#loadStoppedAtMs = nowMs;
   }
 
-  /** @throws LawBroken */
+  /** Tracks the state of a node, and checks that the leader stays the same after healing. @throws LawBroken */
   observe(observation: Observation, nowMs: number): void {
     const seen = this.#nodes.of(observation.node);
     switch (observation.type) {
@@ -128,7 +130,7 @@ export class Liveness {
     }
   }
 
-  /** @throws LawBroken */
+  /** Checks the deadlines for a leader, for progress and for convergence. Call it regularly. @throws LawBroken */
   check(nowMs: number): void {
     if (this.#healedAtMs === null) return;
     const { leaderWithinMs, progressWithinMs, convergeWithinMs } = this.#options;
@@ -138,8 +140,8 @@ export class Liveness {
       throw new LawBroken(PROGRESS, null, nowMs, `no write was acknowledged for ${healthyMs} ms of health`);
     }
     if (this.#loadStoppedAtMs !== null && nowMs - this.#loadStoppedAtMs >= convergeWithinMs) {
-      // The leader may still write entries of its own, such as a compaction, and the last commit may still be in
-      // transit.
+      // Compare the nodes only if nothing was applied recently: the leader may still write entries of its own, such as
+      // a compaction, and the last commit may not have reached all followers yet.
       if (nowMs - this.#top.atMs >= IN_FLIGHT_MS) this.#converged(nowMs);
     }
   }

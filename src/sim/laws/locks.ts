@@ -1,6 +1,6 @@
 /**
- * Mutual exclusion for programs that use locks correctly. Checked with the answers that holders and others received, in
- * true time: what was known when a request was sent must hold for its answer.
+ * Mutual exclusion for programs that use locks correctly. The law checks the answers that clients received: an answer
+ * must be consistent with everything that any client had learnt before the request was sent.
  *
  *   a   granted 42 ── reads 7 ── paused, its lease ends ────────────────────── writes 8 with token 42
  *   b                                    granted 57 ── reads 7 ── writes 8 with token 57
@@ -9,11 +9,11 @@
 import type { Revision } from '../../kv/contract/operation.ts';
 import { LawBroken } from './law.ts';
 
-/** What was known to any program at a certain time. */
+/** What all clients of the lock together had learnt from their answers by a certain time. */
 export interface Known {
-  /** The newest granted token. */
+  /** The highest fencing token that has been granted. */
   readonly token: Revision;
-  /** The number of acknowledged updates of the counter. */
+  /** The number of acknowledged increments of the counter that the lock protects. */
   readonly done: number;
   readonly isFenced: boolean;
 }
@@ -35,7 +35,7 @@ export class LockBook {
     this.#now = now;
   }
 
-  /** Read this before a request is sent, and pass it with the answer. */
+  /** What the clients have learnt so far. Read it before sending a request, and pass it as `before` with the answer. */
   get known(): Known {
     return this.#known;
   }
@@ -45,7 +45,7 @@ export class LockBook {
     return { grants: this.#grants, refusals: this.#refusals };
   }
 
-  /** The prefix is fenced from now on. */
+  /** Records that the protected prefix is fenced from now on, so that writes under it need the lock's token. */
   fenced(): void {
     this.#known = { ...this.#known, isFenced: true };
   }
@@ -57,7 +57,7 @@ export class LockBook {
     this.#grants += 1;
   }
 
-  /** A write or a check with this token succeeded. */
+  /** Records that a write or a verification with this token succeeded. Throws if a newer token was granted before. */
   held(token: Revision, before: Known): void {
     if (token < before.token) this.#broken(STALE, `${token} held although ${before.token} had been granted`);
   }
@@ -66,12 +66,14 @@ export class LockBook {
     this.#refusals += 1;
   }
 
-  /** A write succeeded although its token cannot have been current. */
+  /**
+   * Records that a write without a valid token succeeded. Throws if the prefix was fenced before the write was sent.
+   */
   trespassed(what: string, before: Known): void {
     if (before.isFenced) this.#broken(WITHOUT, `${what} was done`);
   }
 
-  /** A holder is about to write the value that it has read plus one. */
+  /** Records that a lock holder is about to write the incremented counter. */
   updates(): void {
     this.#begun += 1;
   }
@@ -85,7 +87,7 @@ export class LockBook {
     if (count > this.#begun) this.#broken(LOST, `${this.#begun} were begun, and ${count} are there`);
   }
 
-  /** Call this after there have been no requests for longer than leases live. */
+  /** Checks the final counter and that no lock tickets are left. Call this after all leases must have expired. */
   isOver(count: number, tickets: number): void {
     this.counted(count, this.#known);
     if (tickets > 0) this.#broken(FREE, `${tickets} tickets are left`);

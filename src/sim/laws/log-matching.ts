@@ -2,8 +2,8 @@
  * Log Matching: if two logs contain an entry with the same index and term, they are identical up to it (Raft §5.3).
  *
  * One global map checks this: (index, term) has one content and one predecessor wherever it is seen, on a disk, in a
- * message or at a start. By induction over the predecessors this is the whole law, in constant time for each entry. It
- * also detects a term with two leaders.
+ * message or at a start. By induction over the predecessors this proves Log Matching, in constant time for each entry.
+ * It also detects a term with two leaders.
  *
  *   n1 writes 2@1 "x" after 1@1
  *   n2 writes 2@1 "y" after 1@1             <- broken: two contents
@@ -14,7 +14,7 @@ import { type Law, LawBroken, type Observation } from './law.ts';
 import type { PayloadHashes } from './payload-hash.ts';
 import type { ShadowLogs } from './shadow-logs.ts';
 
-/** What is known of (index, term). Most indexes have one term; entries of a replaced leader add another. */
+/** The entry that was seen at one index with one term. `older` links to entries of other terms at the same index. */
 interface Branch {
   readonly term: Term;
   readonly previousTerm: Term;
@@ -28,7 +28,7 @@ export class LogMatching implements Law {
   readonly hears = ['started', 'persist', 'sent'] as const;
   readonly #shadows: ShadowLogs;
   readonly #hashes: PayloadHashes;
-  /** By index - 1. */
+  /** The entries seen so far for each log index, stored at position index - 1. */
   readonly #branches: (Branch | undefined)[] = [];
 
   constructor(shadows: ShadowLogs, hashes: PayloadHashes) {

@@ -18,13 +18,13 @@ import { PerNode } from './per-node.ts';
 export interface MessageBudgetOptions {
   readonly heartbeatMs: number;
   readonly electionTimeoutMinMs: number;
-  /** Nodes that may become members later. @default 0 */
+  /** The number of additional nodes that may join the founders later. @default 0 */
   readonly others?: number;
-  /** @default 2_000 */
+  /** The budget saves up at most the messages that this much time allows. @default 2_000 */
   readonly windowMs?: number;
   /**
-   * Needs to be higher if the network reorders messages and an append has one entry: all appends after a gap are
-   * refused and sent again.
+   * The number of messages that each persisted entry adds to the budget. Raise it if the network reorders messages and
+   * an append carries only one entry, because all appends after a gap are refused and sent again.
    * @default 6: an append and its answer, and both repeated twice
    */
   readonly entryPays?: number;

@@ -1,10 +1,10 @@
 import type { Entry, Membership } from '../../raft/index.ts';
 
 /**
- * A 32-bit hash of an entry's content without its position (MurmurHash3 x86_32, Appleby, public domain). Bugs do not
- * search for collisions, so 32 bits are enough. The last Entry object in each slot is not hashed again, because a
- * leader passes the same object to its disk, to each follower and to its state machine within a few indexes. (A WeakMap
- * of all entries would cost more than the hashing.)
+ * Calculates a 32-bit hash of an entry's content without its position (MurmurHash3 x86_32, Appleby, public domain). 32
+ * bits are enough, because there is no adversary. A small cache, keyed by log index, avoids hashing the same Entry
+ * object again when a leader passes it to its disk, its followers and its state machine. (A WeakMap of all entries
+ * would cost more than the hashing.)
  */
 export class PayloadHashes {
   readonly #seen: (Entry | undefined)[] = [];
@@ -21,7 +21,7 @@ export class PayloadHashes {
   }
 }
 
-/** A power of two. */
+/** The size of the hash cache. It must be a power of two, because a slot is selected with a bit mask. */
 const SLOTS = 1_024;
 
 const SEED = { command: 0x636f6d6d, noop: 0x6e6f6f70, membership: 0x6d656d62 } as const;
@@ -60,7 +60,7 @@ function mix(hash: number, word: number): number {
   return (Math.imul(rotated, 5) + 0xe6546b64) | 0;
 }
 
-/** Little-endian; bytes beyond the end count as zero. */
+/** Reads a little-endian 32-bit word. Bytes beyond the end count as zero. */
 function wordAt(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at] ?? 0) |

@@ -17,7 +17,7 @@ export class PerNode<T> {
     return made;
   }
 
-  /** In the order in which the nodes were first observed. */
+  /** Returns all nodes with their records, in the order in which the nodes were first observed. */
   all(): IterableIterator<[MemberId, T]> {
     return this.#records.entries();
   }

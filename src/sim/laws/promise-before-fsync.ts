@@ -8,7 +8,8 @@
  *   voteReply, granted     "I vote for no other candidate in T"                 term T, vote for the receiver
  *   appendReply, accepted  "I have your log up to m"                            term T, and m as the receiver has it
  *
- *   n2 writes "term 2, vote for n1", sends n1 its vote, the write becomes durable       <- broken: a crash in between forgets the vote
+ *   n2 writes "term 2, vote for n1", sends n1 its vote, the write becomes durable
+ *     <- broken: a crash in between forgets the vote
  */
 import type { MemberId, Message } from '../../raft/index.ts';
 import { type Law, LawBroken, type Observation } from './law.ts';
@@ -56,7 +57,10 @@ export class PromiseBeforeFsync implements Law {
     }
   }
 
-  /** The receiver's entry at `match` is known only while it leads that term in the same process. */
+  /**
+   * Returns why an acknowledgement up to `match` is not backed by the follower's disk, or null if it is. The terms at
+   * `match` are compared only while the receiver still leads that term, because only then is its entry known.
+   */
   #brokenAck(sender: NodeShadow, message: Message, match: number): string | null {
     const held = sender.disk.log.termAt(match);
     if (sender.disk.term !== message.term || held === undefined) {

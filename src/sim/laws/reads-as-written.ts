@@ -1,6 +1,6 @@
 /**
- * A log returns the entries that were written. A leader sends them to followers that are behind. Only index and term
- * are compared, which is enough because of Log Matching.
+ * Reading a log returns the entries that were written. This matters because a leader sends what it reads to followers
+ * that are behind. Only index and term are compared, which is enough because of Log Matching.
  *
  *   n1 has 1@1 2@1 3@1 on its disk, truncates from 3, appends 3@2
  *   n1 reads from 2: 2@1 3@2                         allowed

@@ -1,13 +1,12 @@
 /**
- * Properties of single replicas, checked at the end of a run. The committed log is applied again, entry by entry, on
- * two replicas: one that never frees history, and one whose clock stands still, so that only requests change it. On the
- * second no session or lease ends, so its state is not compared with others.
+ * Checks two properties of single replicas at the end of a run. The committed log is applied again on two fresh state
+ * machines. One never frees history. The other has a stopped clock, so that only requests change its state; no session
+ * or lease expires there, so its state is not compared with that of real nodes.
  *
- *   different states have different digests   every change produces a new digest; otherwise a replica that missed it would seem equal
- *   history is kept                 a node has every event from its floor on, whatever it has freed
- *
- *   7@2 compact to 5, digest 51ab… before and after        <- broken: replicas may differ in what can be read
- *   floor 5, events of revisions 6, 7, 8 are in memory     <- broken: a watch from 5 also needs the event of 5
+ * - Different states have different digests. Otherwise a replica that missed a change would seem equal to the others.
+ *   Broken if "compact to 5" leaves the digest unchanged, although it changes what can be read.
+ * - History is kept: a node has every event from its floor on. Broken if the floor is 5 and only the events of
+ *   revisions 6, 7 and 8 are in memory, because a watch from 5 also needs the event of 5.
  */
 import { createStateMachine } from '../../kv/index.ts';
 import type { SessionLimits } from '../../kv/index.ts';
@@ -23,13 +22,13 @@ export interface Replica {
 }
 
 export interface ReplicaOptions {
-  /** The cluster's limits. @default those of the product */
+  /** The session limits that the cluster ran with. @default the production limits */
   readonly sessionLimits?: SessionLimits;
-  /** The replica on which the digest is checked. By default a new one. */
+  /** The state machine, run with a stopped clock, on which the digests are checked. By default a new one. */
   readonly still?: StateMachine;
 }
 
-/** @throws LawBroken */
+/** Checks that every change alters the digest and that each replica has kept its history. @throws LawBroken */
 export function checkReplicas(
   log: CommittedLog,
   replicas: readonly Replica[],
@@ -56,7 +55,7 @@ export function checkReplicas(
   }
 }
 
-/** Entries without requests are missing in the log, but the state machine counts them. */
+/** Applies empty entries up to `index` - 1. The given log omits entries without requests, but indexes must be dense. */
 function fillGap(machine: StateMachine, index: number): void {
   while (machine.appliedIndex < index - 1) machine.apply(machine.appliedIndex + 1, STILL_MS, []);
 }
@@ -80,13 +79,13 @@ function applyTold(
   throw new LawBroken('different states have different digests', null, nowMs, sentence);
 }
 
-/** The replies that sessions store. Each additional one must change the digest. */
+/** Tracks which replies the sessions store. Storing a new reply is a change of state and must change the digest. */
 class KeptReplies {
   readonly #numbers = new Set<string>();
 
   /**
-   * Returns whether one of the requests is answered for the first time in its session, or marked as never to be
-   * applied.
+   * Records the requests of an entry. Returns true if a session has stored something new: the first reply to a sequence
+   * number, or the mark that a sequence number will never be applied.
    */
   grow(requests: readonly Request[], replies: readonly Reply[]): boolean {
     const numbers = requests.flatMap((request, ordinal) => numberOf(request, replies[ordinal]));
@@ -106,7 +105,9 @@ function numberOf({ session, sequence, operation }: Request, reply: Reply | unde
   return session === 0n || isRefused ? [] : [`${session}/${sequence}`];
 }
 
-/** Replies that concern the sequence number and not the request. They are not stored. */
+/**
+ * Failures that reject the session or the sequence number, not the operation. A session does not store such replies.
+ */
 const NOT_KEPT: ReadonlySet<string> = new Set([
   'SESSION_EXPIRED',
   'SESSION_NOT_OWNED',
@@ -115,14 +116,17 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
   'TOO_MANY_UNACKNOWLEDGED',
 ]);
 
-/** The number of events of each revision. */
+/** Counts the history events of a replay, to derive a lower bound for the events from any revision on. */
 class EventCounts {
-  /** For each revision, the most events that earlier revisions can have. */
+  /** For each revision, an upper bound for the total number of events in all earlier revisions. */
   readonly #below = new Map<Revision, number>();
   #revision: Revision = 1;
   #total = 0;
 
-  /** The first revision of an entry begins where the entry begins, and each revision has at least one event. */
+  /**
+   * Records the event count after an entry was applied. The count before the entry's first revision is exact. For its
+   * later revisions only a bound is known, from the fact that each revision has at least one event.
+   */
   after({ revision, history }: StateMachine): void {
     this.#below.set(this.#revision + 1, this.#total);
     for (let at = this.#revision + 2; at <= revision; at += 1) {
@@ -132,7 +136,7 @@ class EventCounts {
     this.#total = history.eventCount;
   }
 
-  /** Returns the least number of events of this revision and later ones. */
+  /** Returns a lower bound for the number of events in revision `floor` and all later revisions. */
   from(floor: Revision): number {
     return this.#total - (this.#below.get(floor) ?? 0);
   }

@@ -1,7 +1,7 @@
 /**
  * Losing a minority does not stop the cluster: while a majority is healthy and connected, each of its nodes serves.
- * Like liveness, this is broken by the absence of an event. So the simulator reports which nodes are healthy, sends a
- * write and a linearizable read to those that are due, and reports which nodes have answered both.
+ * This law is broken when an answer does not come in time. So the simulator reports which nodes are healthy, sends a
+ * write and a linearizable read to each node that `due` returns, and reports which nodes have answered both.
  *
  *   healthy ── half of the time: a leader is elected ──▶ due ── the other half: clients notice it ──▶ served, healthy …
  *
@@ -15,10 +15,10 @@ const EVERY_NODE = 'every node serves after healing';
 
 export class Service {
   readonly #withinMs: number;
-  /** When each node last served, or became healthy again. */
+  /** For each node of the healthy majority, when it last answered a probe or when that majority formed. */
   readonly #wellSinceMs = new Map<string, number>();
 
-  /** The nodes that must still serve once at the end. */
+  /** The nodes that have not yet answered the final probe at the end of the run. */
   readonly #unserved = new Set<string>();
 
   constructor(withinMs: number) {
@@ -26,33 +26,33 @@ export class Service {
   }
 
   /**
-   * From now on these nodes, a majority, have no faults; an empty list means that there is no healthy majority. Their
-   * time begins again, because one of them may have been the leader.
+   * Reports the healthy majority; an empty list means that there is none. The deadlines of all listed nodes restart,
+   * because the change may have removed the leader.
    */
   well(nodes: readonly string[], nowMs: number): void {
     this.#wellSinceMs.clear();
     for (const node of nodes) this.#wellSinceMs.set(node, nowMs);
   }
 
-  /** There have been no faults for long. Each of these nodes must serve once more, whatever its faults were before. */
+  /** Begins the final check, long after the last fault: each of these nodes must answer one more probe. */
   healed(nodes: readonly string[]): void {
     this.#wellSinceMs.clear();
     for (const node of nodes) this.#unserved.add(node);
   }
 
-  /** Returns the nodes to which requests must be sent now. */
+  /** Returns the nodes that must be probed now with a write and a linearizable read. */
   due(nowMs: number): readonly string[] {
     const well = [...this.#wellSinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= this.#withinMs / 2);
     return [...this.#unserved, ...well.map(([node]) => node)];
   }
 
-  /** A client has got an acknowledged write and a linearizable read from this node alone. */
+  /** Reports that a client connected only to this node has completed a write and a linearizable read. */
   served(node: string, nowMs: number): void {
     this.#unserved.delete(node);
     if (this.#wellSinceMs.has(node)) this.#wellSinceMs.set(node, nowMs);
   }
 
-  /** @throws LawBroken */
+  /** Checks that every healthy node has answered a probe within the deadline. @throws LawBroken */
   check(nowMs: number): void {
     for (const [node, sinceMs] of this.#wellSinceMs) {
       if (nowMs - sinceMs < this.#withinMs) continue;
@@ -61,7 +61,7 @@ export class Service {
     }
   }
 
-  /** Call this long after `healed`. @throws LawBroken */
+  /** Checks that every node has answered its final probe. Call this long after `healed`. @throws LawBroken */
   checkAll(nowMs: number): void {
     for (const node of this.#unserved) {
       throw new LawBroken(

@@ -1,7 +1,8 @@
 import type { HardState, LogIndex, Position, Term, Write } from '../../raft/index.ts';
 
 /**
- * A log as a list of terms. Because of Log Matching, which has its own law, (index, term) identifies everything else.
+ * A model of a node's log that stores only the term of each entry. Index and term identify an entry, because of Log
+ * Matching, which another law checks.
  *
  *   index   1 2 3 4 5
  *   term    1 1 2 2 4     -> last is 5@4
@@ -17,12 +18,12 @@ export class ShadowLog {
     return { index: this.lastIndex, term: this.termAt(this.lastIndex) ?? 0 };
   }
 
-  /** Returns 0 before the log, and undefined beyond it. */
+  /** Returns the term of the entry at `index`: 0 for index 0, and undefined beyond the end of the log. */
   termAt(index: LogIndex): Term | undefined {
     return index === 0 ? 0 : this.#terms[index - 1];
   }
 
-  /** Returns what is wrong with the write, or null. The valid part of the write is applied. */
+  /** Applies a write. Returns null, or an error text at the first entry whose index does not continue the log. */
   perform(write: Write): string | null {
     if (write.truncateFrom !== null && write.truncateFrom <= this.lastIndex) {
       this.#terms.length = Math.max(0, write.truncateFrom - 1);
@@ -51,7 +52,7 @@ export class ShadowLog {
   }
 }
 
-/** A log with term and vote. */
+/** A model of a node's persistent Raft state: its log, its term and its vote. */
 export class ShadowStore {
   readonly log = new ShadowLog();
   term: Term = 0;

@@ -1,6 +1,6 @@
 /**
- * What each node has passed to its disk and what the disk contains, rebuilt from observations alone. The laws compare
- * the nodes with it.
+ * What each node has passed to its disk and what the disk contains, rebuilt from observations alone. The laws check the
+ * behaviour of the nodes against this model.
  *
  *   persist #4, #5, #6      written   = everything that was passed   (the node's memory may be ahead of it)
  *   durable through #4      disk      = after #4;  pending = #5, #6
@@ -13,27 +13,27 @@ import { PerNode } from './per-node.ts';
 import { ShadowStore } from './shadow-log.ts';
 
 export class NodeShadow {
-  /** Everything that was passed to the disk: the node's memory, except for what it has not passed yet. */
+  /** The log, term and vote after all writes that the node has issued, whether they are durable yet or not. */
   readonly written = new ShadowStore();
-  /** What is certainly on the disk. */
+  /** The log, term and vote after only those writes that are known to be durable. */
   readonly disk = new ShadowStore();
-  /** Writes that were passed and are not known to be durable; the oldest first. */
+  /** Writes that the node has issued and that are not known to be durable, oldest first. */
   readonly pending: Write[] = [];
   running = false;
-  /** The number of starts; 0 before the first. */
+  /** How often the node has started; 0 before the first start. Not the incarnation of its data directory. */
   incarnation = 0;
-  /** The newest term that the node has led, and the start in which it did; 0 for none. */
+  /** The newest term that the node has led, and the number of the start in which it led; 0 if it has never led. */
   ledTerm: Term = 0;
   ledIncarnation = 0;
-  /** What was wrong at the last start; null if everything was found. */
+  /** Describes how the data found at the last start differed from what was written; null if nothing was lost. */
   loss: string | null = null;
   /** The term and vote that were certainly on the disk before the last start. */
   durableBefore: HardState = { term: 0, votedFor: null };
-  /** What was wrong with the last write; null if it continues those before. */
+  /** Describes a gap or a wrong order in the last write, or in the log found at the start; null if there is none. */
   disorder: string | null = null;
   #nextSeq = 0;
 
-  /** Whether the node leads now, as far as it can be observed. */
+  /** Whether the node's current process has been seen to lead the newest term that the node has written. */
   get leads(): boolean {
     return this.running && this.ledIncarnation === this.incarnation && this.ledTerm === this.written.term;
   }
@@ -90,7 +90,7 @@ export class NodeShadow {
     this.ledIncarnation = this.incarnation;
   }
 
-  /** Applies pending writes one by one until the result equals what was found. */
+  /** Returns whether the state found at a start equals the durable state plus some prefix of the pending writes. */
   #replay(found: HardState, terms: readonly Term[], base: Position): boolean {
     const isFound = (): boolean => this.disk.equals(found, terms) || this.#isBegunAnew(found, terms, base);
     if (isFound()) return true;
@@ -101,8 +101,8 @@ export class NodeShadow {
   }
 
   /**
-   * Whether the node started after a received snapshot whose last entry it lacked. Then nothing of its own log may
-   * remain, and no vote may be lost.
+   * Whether the node has correctly replaced its log by a received snapshot whose last entry it lacked. In that case the
+   * log must be empty after the snapshot, and term and vote must be unchanged.
    */
   #isBegunAnew(found: HardState, terms: readonly Term[], base: Position): boolean {
     const { disk } = this;

@@ -3,11 +3,12 @@
  * and at least the same length (Raft §5.4.1). Leader Completeness depends on this. The law checks the vote itself, not
  * its consequences.
  *
- * The candidate's log is the one in its request. The voter's log consists of everything written before its vote, except
- * for what the same write removes: all of that was in its log when it voted.
+ * The candidate's log is the one in its request. The voter's log is taken to be all entries written before its vote,
+ * except those that the write with the vote truncates. The voter certainly had these entries when it voted.
  *
  *   n1 asks for votes in term 3, its log ends at 4@1
- *   n2 has written 1@1 2@2, and writes "term 3, vote for n1"      <- broken: 2@2 may be committed, and n1 would overwrite it
+ *   n2 has written 1@1 2@2, and writes "term 3, vote for n1"
+ *     <- broken: 2@2 may be committed, and n1 would overwrite it
  */
 import type { MemberId, Term, Write } from '../../raft/index.ts';
 import { type Law, LawBroken, type Observation } from './law.ts';

@@ -1,6 +1,6 @@
 /**
- * A watch reports exactly what was committed. The committed log is executed again, and each revision is compared with
- * the one before it. None of the code that serves watches is used for that.
+ * A watch reports exactly what was committed. The committed log is executed again, and the expected events are derived
+ * by comparing the state at each revision with the state before. None of the code that serves watches is used for this.
  *
  *   committed   2: a=1   3: b=1   4: a deleted     from 2 on, the range a
  *   reported    2: put a │ through 3 │ 4: delete a
@@ -17,7 +17,7 @@ import type { WatchEvent } from '../../wire/watch-events.ts';
 import type { TimedEntry } from './lease-times.ts';
 import { LawBroken } from './law.ts';
 
-/** What one watch has reported, in order. `events` has the form of `wordsOf`. */
+/** One notification that a watch has received. `events` is the text that `wordsOf` returns for the batch. */
 export type WatchSight =
   /** The watch begins at this revision. */
   | { readonly type: 'from'; readonly revision: Revision }
@@ -44,7 +44,9 @@ const LAW = 'watches report each revision once and in order';
 const EVERYTHING: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) };
 const PAGE = { pageRecordsMax: 1_000_000, pageBytesMax: Number.MAX_SAFE_INTEGER };
 
-/** Everything that was committed by `dueMs` must have been reported by now. @throws LawBroken */
+/**
+ * Checks that each watch got exactly the committed changes, at least those up to the time `dueMs`. @throws LawBroken
+ */
 export function checkWatches(
   log: readonly TimedEntry[],
   stories: readonly WatchStory[],
@@ -58,7 +60,7 @@ export function checkWatches(
   }
 }
 
-/** Returns null if everything is right. */
+/** Describes the first difference between what a watch received and the committed changes; null if there is none. */
 export function flawOf(story: WatchStory, made: readonly Made[], dueMs: number): string | null {
   const due = made.flatMap(({ revision, atMs, events }) => {
     const wanted = events.filter((event) => isWanted(story, event));
@@ -92,8 +94,8 @@ function isWanted({ range, filter }: WatchStory, event: WatchEvent): boolean {
 }
 
 /**
- * Describes the events of one revision, whose order the log does not determine; with the previous records if they were
- * requested.
+ * Returns the events of one revision as text for comparison. They are sorted, because their order within a revision is
+ * not defined. If `previous` is true, the text includes each key's previous record.
  */
 export function wordsOf(events: readonly WatchEvent[], previous: boolean): string {
   const words = events.map((event) => {
@@ -131,7 +133,10 @@ export function revisionsOf(log: readonly TimedEntry[], sessionLimits: SessionLi
   return made;
 }
 
-/** The entry that created the revision has also compacted it. Only here the product's own history is used. */
+/**
+ * Returns the state at a revision that cannot be read, because the entry that created it has also compacted it. This is
+ * the only place where the check relies on the state machine's own list of changes.
+ */
 function changedState(
   { changes }: StateMachine,
   before: ReadonlyMap<string, KvRecord>,

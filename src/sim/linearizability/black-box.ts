@@ -2,9 +2,9 @@
  * Judges a history by what clients saw: Wing and Gong's search over each group of keys. It knows neither the log nor
  * the order of revisions, so wrong revisions of a server cannot mislead it.
  *
- * Not judged here: `local` reads, which guarantee no order, and reads of earlier revisions and compactions, which
- * depend on the order of revisions. The checker that follows the log covers all of these. Failed operations are also
- * left out.
+ * Not judged here: `local` and bounded reads, which guarantee no order, and reads of earlier revisions and compactions,
+ * which depend on the order of revisions. The checker that follows the log covers all of these. Failed operations are
+ * also left out.
  */
 import { checkAssumptions } from './history/assumptions.ts';
 import { isLinearizable } from '../../wire/read-level.ts';
@@ -21,41 +21,39 @@ import type { Budget, DeadEnd } from './search.ts';
 
 export type Verdict =
   | { readonly type: 'legal' }
-  /** The limit was reached first. The caller must treat this as a failure, because nothing was shown. */
+  /** The search gave up, usually at its step limit. The caller must treat this as a failure: nothing was proved. */
   | { readonly type: 'unknown'; readonly keys: readonly string[]; readonly operationCount: number }
   | { readonly type: 'illegal'; readonly refutation: Refutation };
 
-/** Why no order explains these operations. */
+/** The evidence that the operations on some keys are not linearizable. */
 export interface Refutation {
   readonly keys: readonly string[];
-  /** The shortest illegal prefix ends here: it contains all operations that were called up to this time. */
+  /** The end of the shortest illegal prefix of the history, which contains all operations called up to this time. */
   readonly untilMs: number;
   /** The operation whose result cannot be explained. */
   readonly blocked: ClientOperation;
-  /**
-   * Operations that were called by then and have no place in the order, including `blocked`, by the time of their call.
-   */
+  /** The operations called by `untilMs` that are not in the longest valid order, including `blocked`, by call time. */
   readonly open: History;
-  /** The last operations that have a place, in their order, and the number of all of them. */
+  /** The last few operations of the longest valid order. `placedCount` is the length of that whole order. */
   readonly lastPlaced: History;
   readonly placedCount: number;
-  /** The whole result as text. */
+  /** The refutation as human-readable text. */
   readonly report: string;
 }
 
 export interface BlackBoxOptions {
-  /** The limit of the search, in calls that it tries. */
+  /** The most steps that the search may take before it gives up. One step tries one call or backtracks once. */
   readonly stepsMax?: number;
   /**
-   * Returns the expected position of an operation, such as its revision. This affects only the duration, not the
-   * result.
+   * Returns the expected position of an operation in the order, such as its revision. A good hint speeds up the search;
+   * it never turns a legal history into an illegal one, or the reverse.
    */
   readonly hint?: (operation: ClientOperation) => number;
-  /** The known ends of leases. @default any lease may have ended at any time: lease-ends.ts */
+  /** The lease expirations, if known from the log. @default any lease may have ended at any time (lease-ends.ts) */
   readonly leaseEnds?: History;
 }
 
-/** About ten seconds of one processor. */
+/** The default step limit of the search, which takes about ten seconds of CPU time. */
 export const STEPS_MAX = 20_000_000;
 
 export function checkBlackBox(history: History, options: BlackBoxOptions = {}): Verdict {

@@ -1,7 +1,7 @@
 /**
- * Runs both checkers on one history. They use different information, so each checks the other. If the checker that
- * follows the log accepts a history, the search must accept it too; otherwise one of them is wrong and neither result
- * counts.
+ * Runs both linearizability checkers on one history: the black-box search, and the witness checker, which replays the
+ * log. They use different information, so each checks the other. If the witness checker accepts a history, the search
+ * must accept it too; otherwise one of them has a bug and neither result counts.
  *
  * The reverse is no contradiction: the log also shows errors that no client has noticed yet, such as a lost write that
  * was never read, or a stale read that an operation with an unknown outcome would explain.
@@ -15,20 +15,23 @@ import { checkWitness } from './witness/witness.ts';
 import type { WitnessOptions, WitnessVerdict } from './witness/witness.ts';
 
 export interface Judgement {
-  /** `unknown` and `contradiction` are failures, like `illegal`. */
+  /** Only `legal` passes. `unknown`: the search gave up. `contradiction`: the two checkers disagree. */
   readonly verdict: 'legal' | 'illegal' | 'unknown' | 'contradiction';
   readonly blackBox: Verdict;
   readonly witness: WitnessVerdict;
-  /** For people; empty if the history is legal. */
+  /** A human-readable explanation of the failure; empty if the history is legal. */
   readonly report: string;
 }
 
 /**
- * If the log has shown an error, the result is final, and a short search only describes where it is. About a second.
+ * The search's step limit (about a second) once the witness checker has found a violation. The verdict is then final,
+ * and the search only adds detail to the report.
  */
 const STEPS_FOR_A_REPORT = 1_000_000;
 
-/** `log` has all committed entries from the first one until after the last operation returned. */
+/**
+ * Judges a history with both checkers. `log` must have all committed entries until after the last operation returned.
+ */
 export function judge(
   history: History,
   log: CommittedLog,
@@ -45,7 +48,7 @@ export function judge(
 
 type Witnessed = Extract<WitnessVerdict, { readonly type: 'legal' }>;
 
-/** Outcomes that the log decides are used, and its order guides the search. */
+/** Runs the search with help from the log, which settles unknown outcomes and suggests the order to try first. */
 function followWitness(history: History, witness: Witnessed, options: BlackBoxOptions): Verdict {
   const settled = settleUnknown(history, witness);
   const hint = (operation: ClientOperation): number => {

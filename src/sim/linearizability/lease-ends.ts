@@ -1,6 +1,6 @@
 /**
- * Leases end by themselves, at times that no client knows. The search treats this as a call with an unknown outcome: a
- * lease that may have keys was perhaps revoked, at any time since it was first seen, or never.
+ * Leases end by themselves, at times that no client knows. The search models the end of a lease as a revocation with an
+ * unknown outcome, which may take effect at any time after the lease first appears in the history, or never.
  *
  *     a     [put x=1 with lease 7]   [get x=none]
  *     time  [revoke 7 …)
@@ -12,7 +12,7 @@ import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 import { NO_LEASE } from './history/history.ts';
 
-/** Since when a lease may end, and how often at most. */
+/** The earliest time at which a lease may end, and the number of its grants, each of which allows one end. */
 interface Life {
   sinceMs: number;
   grants: number;
@@ -26,7 +26,10 @@ export function leaseEnds(history: History): WriteOperation[] {
   return ends.map(({ lease, sinceMs }, at) => leaseEnd(lease, sinceMs, at));
 }
 
-/** Recorded call ids are never negative. `number` differs for each end in a history. */
+/**
+ * Returns a synthetic revocation with an unknown outcome, which stands for the expiry of a lease. `number` must be
+ * unique among these; it becomes a negative call id, which cannot collide with recorded ids.
+ */
 export function leaseEnd(lease: bigint, sinceMs: number, number: number): WriteOperation {
   return {
     client: 'time',
@@ -64,7 +67,7 @@ export function grantedBy(call: ClientOperation): bigint | null {
   return outcome.type === 'failed' || operation.id === NO_LEASE ? null : operation.id;
 }
 
-/** Returns the leases in its puts. */
+/** Returns the leases to which the operation's puts attach keys, including puts in both branches of a transaction. */
 export function leasesOfPuts(step: Operation | TxnStep): readonly bigint[] {
   if (step.type === 'txn') return [...step.do, ...step.otherwise].flatMap(leasesOfPuts);
   const lease = step.type === 'put' ? (step.lease ?? NO_LEASE) : NO_LEASE;

@@ -1,7 +1,7 @@
 /**
  * Divides a history into parts that can be judged separately. Keys that no operation uses together are separate
- * objects, and a history is linearizable if and only if that of each object is (Herlihy and Wing's locality). Scans,
- * getMany and range deletes connect their keys. So do leases, because all keys of a lease are deleted together.
+ * objects, and a history is linearizable if and only if the history of each object is (Herlihy and Wing's locality).
+ * Scans, getMany and range deletes connect their keys. So do leases, because all keys of a lease are deleted together.
  */
 import { behind } from './history/fenced-lines.ts';
 import type { ClientOperation, History } from './history/history.ts';
@@ -12,7 +12,7 @@ import { bytesText, keysInRange, lowerBound } from './history/text.ts';
 import type { Bytes, Fence, KeyRange, Operation, Query, TxnOperation } from '../../kv/contract/operation.ts';
 
 export interface Partition {
-  /** Sorted. Empty if the operation's range contains no key of the history. */
+  /** The keys of this partition, sorted. Empty if its operations touch no key that the history names. */
   readonly keys: readonly string[];
   readonly leases: readonly bigint[];
   readonly operations: History;
@@ -62,7 +62,7 @@ function groupOf(groups: Map<number, Group>, name: number): Group {
   return group;
 }
 
-/** The numbered objects: the keys in their order, followed by the leases. */
+/** Numbers the keys and leases of a history for the union-find: first the sorted keys, then the leases. */
 class Members {
   readonly #keys: readonly string[];
   readonly #leases: ReadonlyMap<bigint, number>;
@@ -82,7 +82,7 @@ class Members {
   }
 }
 
-/** Connects all of them and returns one, or null if there are none. */
+/** Merges the groups of all `places` (numbered keys and leases). Returns the first place, or null if there is none. */
 function tie(groups: Groups, places: readonly number[]): number | null {
   const anchor = places[0] ?? null;
   for (const place of places) groups.join(anchor ?? place, place);
@@ -139,7 +139,9 @@ function writeFootprint(write: Operation): Footprint {
 
 type Range = Footprint['ranges'][number];
 
-/** All keys of a line determine whether its fence holds. */
+/**
+ * Returns the key range of the fence's line. A fenced write depends on it, since its first ticket is the valid token.
+ */
 function lineRanges(fence: Fence | undefined): readonly Range[] {
   return fence === undefined ? [] : [prefixRange(fence.line)];
 }
@@ -149,7 +151,7 @@ function prefixRange(prefix: Bytes): Range {
   return { start, end: behind(start) ?? '' };
 }
 
-/** Includes both branches, because the compared keys decide which one is executed. */
+/** Returns what a transaction may touch: the compared keys and both branches, since either branch may run. */
 function txnFootprint(txn: TxnOperation): Footprint {
   const steps = [...txn.do, ...txn.otherwise].map((step) =>
     step.type === 'get' || step.type === 'scan' || step.type === 'past'

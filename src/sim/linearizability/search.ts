@@ -1,7 +1,7 @@
 /**
  * Wing and Gong's search (1993) with Lowe's cache (2017), as in porcupine's checker.go. It looks for an order of the
  * calls that respects real time and that the model can follow. It chooses one of the calls that began before the first
- * return of an unplaced call, continues from the resulting state, and goes back if this leads nowhere.
+ * return of an unplaced call, continues from the resulting state, and backtracks at a dead end.
  *
  * Which open call is tried first affects only the duration. With a hint, such as the position in the committed log, a
  * legal history needs hardly any steps back, however many calls are concurrent.
@@ -11,7 +11,7 @@ import type { Visited } from './visited.ts';
 import type { Model, TimedCall } from './models/model.ts';
 import { Timeline } from './timeline.ts';
 
-/** The remaining steps, which several searches may share. If none are left, the result is `unknown`. */
+/** The number of search steps left, which several searches may share. At 0 a search gives up with `unknown`. */
 export interface Budget {
   steps: number;
 }
@@ -22,27 +22,25 @@ export type SearchResult<State> =
   | { readonly type: 'illegal'; readonly deadEnd: DeadEnd<State> };
 
 /**
- * The longest order that was found. All returns before that of `blocked` can be explained, but not this one. So the
- * calls that began before it returned are the shortest illegal prefix. Calls are indexes of the input.
+ * Where the search got furthest before it failed. The results of all calls that returned before `blocked` can be
+ * explained, but the result of `blocked` cannot. So the calls that began before `blocked` returned are the shortest
+ * illegal prefix. Calls are given as indexes into the input.
  */
 export interface DeadEnd<State> {
   readonly blocked: number;
-  /** The number of calls in the order, and the last of them, the oldest first. */
+  /** The number of calls in the longest valid order. `lastPlaced` has the last few of them, in that order. */
   readonly placedCount: number;
   readonly lastPlaced: readonly number[];
-  /** The state after these calls. */
+  /** The model's state after the longest valid order. */
   readonly state: State;
-  /**
-   * Calls that began before `blocked` returned and are not in the order, including `blocked`, by the time of their
-   * call.
-   */
+  /** The calls that began before `blocked` returned and are not in the order, including `blocked`, by call time. */
   readonly open: readonly number[];
 }
 
 export interface SearchOptions {
-  /** Returns the expected position of the call. Smaller ones are tried first. */
+  /** Returns the expected position of a call in the order. Calls with smaller positions are tried first. */
   readonly hint?: (call: number) => number;
-  /** For tests: replaces the cache by a weaker one. */
+  /** For tests: creates the hashed cache of visited states, for example with a weak hash that causes collisions. */
   readonly hashed?: (callCount: number) => Visited;
 }
 
@@ -73,7 +71,7 @@ function rankBy(count: number, hint: (call: number) => number): Int32Array {
   return ranks;
 }
 
-/** Subtracting would give NaN for two infinite values. */
+/** Compares two numbers for sorting. `a - b` is not used, because it is NaN if both are Infinity. */
 function compare(a: number, b: number): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
@@ -86,7 +84,7 @@ class Search<Input, Output, State> {
   readonly #visited: Visited;
   readonly #timeline: Timeline;
   readonly #stateNumbers = new Map<string | number, number>();
-  /** The calls in the order, each with the state before it. */
+  /** The calls that are linearized so far, in order, each with the model's state before it, for backtracking. */
   readonly #placed: { readonly call: number; readonly before: State }[] = [];
   #state: State;
   #toBeHeard: number;
@@ -108,7 +106,7 @@ class Search<Input, Output, State> {
     this.#toBeHeard = calls.reduce((count, call) => count + (call.heard === null ? 0 : 1), 0);
   }
 
-  /** Calls without an answer may never have taken effect, so the search ends when all others have a place. */
+  /** Searches until every answered call is in the order. Unanswered calls may stay out: they may never take effect. */
   run(budget: Budget): SearchResult<State> {
     let triedRank = NONE;
     while (this.#toBeHeard > 0) {
@@ -127,7 +125,10 @@ class Search<Input, Output, State> {
     return { type: 'legal' };
   }
 
-  /** Among the calls before the first return, returns the one with the next rank after `triedRank`. */
+  /**
+   * Returns the next call to try, or NONE: the one with the lowest rank above `triedRank` among the unplaced calls that
+   * began before any unplaced call returned.
+   */
   #nextCandidate(triedRank: number): number {
     const { head } = this.#timeline;
     let best = NONE;

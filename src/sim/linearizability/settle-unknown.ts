@@ -1,8 +1,8 @@
 /**
- * Uses the log to decide operations with an unknown outcome (as in etcd's patch_history.go). One that is not in the log
- * did not happen. One that is there got its reply, and had taken effect before any later change returned. Without this
- * the search would keep all of them open to the end. The same applies to the ends of leases: those that deleted keys
- * have a position in the log, and others have no effect.
+ * Uses the log to settle writes with an unknown outcome (as in etcd's patch_history.go). A write that is not in the log
+ * did not happen. A write in the log gets the replayed reply, and has taken effect before any later write returned.
+ * Without this, the search would have to keep all such writes open to the end. Lease expirations are settled likewise:
+ * those that deleted keys have a position in the log, and the others have no effect.
  */
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 import { leaseEnd, livesIn } from './lease-ends.ts';
@@ -13,9 +13,9 @@ import type { Slot } from './witness/slot.ts';
 
 export interface Settled {
   readonly history: History;
-  /** In the form of `lease-ends.ts`. */
+  /** The lease expirations that deleted keys, as synthetic revocations (see `leaseEnd` in lease-ends.ts). */
   readonly leaseEnds: History;
-  /** The positions of writes and of the ends of leases, by call id. */
+  /** The position in the log's order of each write and each lease expiration, by call id. */
   readonly positions: ReadonlyMap<number, number>;
 }
 
@@ -52,7 +52,7 @@ function settledEnds(
   const lives = livesIn(history);
   return ended.map(({ lease, deleted, revision, position }, number) => {
     const life = lives.get(lease);
-    // The checker has already found which put assigned each deleted key to the lease.
+    // The history must mention the lease, because the witness checker has matched the puts that attached its keys.
     if (life === undefined)
       throw new Error(`keys are attached to lease ${lease}, but no write attached them`);
     const end = leaseEnd(lease, life.sinceMs, number);
@@ -63,17 +63,21 @@ function settledEnds(
   });
 }
 
-/** If no later operation returned, it is unknown when the write took effect. */
+/**
+ * Gives a write with an unknown outcome the reply from the log, and as its return time the earliest return of a later
+ * write. If no later write returned, the outcome stays unknown.
+ */
 function settledWrite(write: WriteOperation, slot: Slot, returns: ReturnsFrom): WriteOperation {
   const returnMs = returns.earliestAfter(slot.position);
   const operation = withNumbers(write.operation, slot.reply);
   if (returnMs === Infinity) return { ...write, operation };
-  // The client had given up and may have continued, so the write ends under a client name of its own.
+  // Record the write under a separate client name: its real client gave up and may have begun other operations, and a
+  // client may have only one open operation.
   const client = `${write.client} (call ${write.callId}, given up)`;
   return { ...write, operation, client, returnMs, outcome: { type: 'ok', output: slot.reply } };
 }
 
-/** For each position, the earliest return of a later change. */
+/** Finds, for a position in the log's order, the earliest time at which a write at a later position returned. */
 class ReturnsFrom {
   readonly #positions: Float64Array;
   readonly #earliest: Float64Array;
@@ -92,7 +96,7 @@ class ReturnsFrom {
   }
 
   earliestAfter(position: number): number {
-    // Positions are whole numbers.
+    // Positions are whole numbers, so the first position after `position` is at least `position + 1`.
     return this.#earliest[lowerBoundOf(this.#positions, position + 1)] ?? Infinity;
   }
 }

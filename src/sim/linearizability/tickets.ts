@@ -1,6 +1,6 @@
 /**
- * Converts tickets to puts with their full keys, which the answers contain. If there was no answer, only the log has
- * the key.
+ * Converts puts of tickets, whose keys end with their own revision, to ordinary puts with the full key. The revision
+ * comes from the reply; if the client got no reply, only the log can supply it.
  */
 import type { Operation, Reply, TxnStep } from '../../kv/contract/operation.ts';
 import { ticketDigits } from './history/fenced-lines.ts';
@@ -11,7 +11,10 @@ export function takesTicket(operation: Operation | TxnStep): boolean {
   return operation.type === 'put' && operation.ticket !== undefined;
 }
 
-/** `reply` is the answer. A refusal contains the revision before the one that the ticket would have got. */
+/**
+ * Returns the operation with the full key in each ticket put, using the revision in `reply`. If the write was refused,
+ * the ticket would have got the revision after the one in the reply.
+ */
 export function withNumbers(operation: Operation, reply: Reply): Operation {
   if (!takesTicket(operation)) return operation;
   const digits = ticketDigits(reply.type === 'failure' ? reply.revision + 1 : reply.revision);

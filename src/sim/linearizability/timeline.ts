@@ -1,6 +1,7 @@
 /**
- * Calls and returns in the order of time, as a doubly linked list. Operations are removed when they get a place in the
- * order, and can be put back. At equal times calls come before returns, since intervals include their ends.
+ * Calls and returns in the order of time, as a doubly linked list. The search removes an operation when it linearizes
+ * it, and puts it back when it backtracks. At equal times calls come before returns, since intervals include their
+ * ends.
  *
  *   event c           the call of c
  *   event count + c   its return; there is none without an answer
@@ -42,7 +43,7 @@ export class Timeline {
     return event >= this.count;
   }
 
-  /** Returns the position of the event before anything was removed. */
+  /** Returns the event's position in the complete timeline, regardless of which events are removed now. */
   place(event: number): number {
     return this.#place[event] ?? 0;
   }
@@ -52,7 +53,9 @@ export class Timeline {
     if (this.#hasReturn[call] === 1) this.#unlink(this.count + call);
   }
 
-  /** Reverses the last removal that was not reversed yet. Its neighbours have not changed. */
+  /**
+   * Undoes `lift(call)`. Calls must be put back in reverse order of removal, so that their old links are still valid.
+   */
   putBack(call: number): void {
     if (this.#hasReturn[call] === 1) this.#relink(this.count + call);
     this.#relink(call);

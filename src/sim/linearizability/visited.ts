@@ -8,9 +8,9 @@
 import type { TimedCall } from './models/model.ts';
 
 export interface Visited {
-  /** The call was placed, or removed from the order. */
+  /** Adds the call to the current set of linearized calls, or removes it if it is in the set. */
   toggle(call: number): void;
-  /** Returns true if the current set was not visited with this state before. */
+  /** Marks the current set of calls with this state number as visited. Returns false if it was visited before. */
   add(state: number): boolean;
 }
 
@@ -18,11 +18,11 @@ const HASHES = 3;
 const SLOT = HASHES + 1;
 const FIRST_SLOTS = 1 << 10;
 
-/** Zobrist hashing: 96 bits, the exclusive or over the placed calls, so a step costs three operations. */
+/** Identifies a set of calls by a 96-bit Zobrist hash, so that adding or removing a call costs only three XORs. */
 export class HashedVisited implements Visited {
   readonly #random: Int32Array;
   readonly #hash = new Int32Array(HASHES);
-  /** Open addressing. A slot has three hashes and the state plus one; 0 in the last field means free. */
+  /** A hash table with open addressing. A slot has three hash words and the state number plus one, or 0 if free. */
   #table = new Int32Array(FIRST_SLOTS * SLOT);
   #slots = FIRST_SLOTS;
   #used = 0;
@@ -84,12 +84,13 @@ export class HashedVisited implements Visited {
 }
 
 /**
- * The set as text. Up to a certain call all calls with an answer are placed, and after it only those that overlap with
- * it can be. So the text stays short: first not placed | placed after it | placed without an answer | state
+ * A collision-free visited set that stores each combination as text. All answered calls before the first unplaced one
+ * are placed, and after it only overlapping calls can be. So a short text is enough: first unplaced call | placed calls
+ * after it | placed calls without an answer | state.
  */
 export class ExactVisited implements Visited {
   readonly #calls: readonly TimedCall<unknown, unknown>[];
-  /** The calls with an answer, by the time of the call. */
+  /** The indexes of the answered calls, sorted by call time. */
   readonly #order: Int32Array;
   readonly #rank: Int32Array;
   readonly #placed: Uint8Array;
@@ -128,7 +129,7 @@ export class ExactVisited implements Visited {
     return true;
   }
 
-  /** The first unplaced call has not returned. So all calls that are placed after it began before it returned. */
+  /** Lists the placed calls after the first unplaced call. Only calls that began before it returned can be placed. */
   #beyond(): string {
     const endMs = this.#calls[this.#order[this.#first] ?? -1]?.returnMs ?? -Infinity;
     const placed: number[] = [];
@@ -149,7 +150,7 @@ function murmurFinish(word: number): number {
   return mixed ^ (mixed >>> 16);
 }
 
-/** The index is always within bounds. */
+/** Reads an array element whose index the caller knows to be in bounds. `?? 0` only satisfies the type checker. */
 function at(numbers: Int32Array | Uint8Array, index: number): number {
   return numbers[index] ?? 0;
 }

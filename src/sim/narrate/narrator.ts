@@ -2,9 +2,10 @@
  * Describes each turn of a node in one line: causes, an arrow, effects.
  *
  *   [    310.0] n1 > asks n2, n3 whether they would vote for it in term 1
- *   [    312.4] n2 > hears that n1 asks it for a vote in term 1: its log (0@0) is at least as up to date as its own (0@0) -> writes #1: term 1, vote for n1
+ *   [    312.4] n2 > hears that n1 asks it for a vote in term 1: its log (0@0) is at least as up to date as its own
+ *                    (0@0) -> writes #1: term 1, vote for n1
  *   [    313.0] n2 > has #1 on disk -> grants its vote to n1 in term 1
- *               ... 24 beats and their answers
+ *               ... 24 heartbeats and replies
  *   [    900.0] n1 ! ends
  */
 import type { LogIndex, MemberId, Message, RaftStatus } from '../../raft/index.ts';
@@ -13,14 +14,14 @@ import { PerNode } from '../laws/per-node.ts';
 import { ShadowLogs } from '../laws/shadow-logs.ts';
 import { applies, at, hears, isBeat, sends, votes, writes } from './sentences.ts';
 
-/** Shortens incarnations (simulated-host.ts). */
+/** Matches the leading zeros of an incarnation, so that the trace shows `n3#2` for the node's second directory. */
 const LEADING_ZEROS = /#0{8,}/gu;
 
-/** What a node has done since its last line. */
+/** What a node has received and done since the narrator last printed a line for it. */
 interface Turn {
   readonly causes: string[];
   readonly effects: string[];
-  /** The last sentence about a message, which is extended if the same message has another receiver. */
+  /** The sentence about the last sent message. If an equal message goes to another node, that node is added to `to`. */
   said: { readonly before: string; readonly after: string; readonly to: string[] } | null;
   applied: { readonly from: LogIndex; to: LogIndex } | null;
   beats: number;
@@ -42,17 +43,17 @@ export class Narrator {
   }));
   #beats = 0;
 
-  /** `say` gets every line, without a line break. */
+  /** `say` is called with each line of the trace, without a line break. */
   constructor(say: (line: string) => void) {
     this.#say = say;
   }
 
-  /** Reports an event from outside: a fault begins or ends, or a client sends a request. */
+  /** Prints an event from outside the nodes, such as the beginning of a fault or a client's request. */
   happens(what: string, nowMs: number): void {
     this.#line(nowMs, `== ${what}`);
   }
 
-  /** Reports the arrival of a message, before the turn that handles it. Optional. */
+  /** Records that a message has arrived. Call it before the turn that handles the message; callers may omit it. */
   heard(message: Message, nowMs: number): void {
     const turn = this.#turns.of(message.to);
     if (isBeat(message)) turn.beats += 1;
@@ -106,13 +107,13 @@ export class Narrator {
     this.#shadows.observe(observation);
   }
 
-  /** Writes the rest after the last observation. */
+  /** Prints what is still buffered. Call this after the last observation. */
   end(nowMs: number): void {
     for (const [node, turn] of this.#turns.all()) this.#tell(node, turn, nowMs);
     this.#tellBeats();
   }
 
-  /** A cause after an effect begins a new line, so that the effect does not seem to follow from it. */
+  /** Adds a cause to the node's line. Earlier effects are printed first, so that they do not seem to follow from it. */
   #cause(node: MemberId, cause: string, nowMs: number): void {
     const turn = this.#turns.of(node);
     if (turn.effects.length > 0 || turn.said !== null || turn.applied !== null) this.#tell(node, turn, nowMs);

@@ -1,7 +1,9 @@
 import type { Entry, LogIndex, MemberId, Message, Position, Write } from '../../raft/index.ts';
 import type { NodeShadow } from '../laws/shadow-logs.ts';
 
-/** Describes the sending of a message. The receiver is left out, so that one sentence can list several. */
+/**
+ * Describes a sent message as the words before and after its receiver, so that a sentence can list several receivers.
+ */
 export function sends(message: Message): { readonly before: string; readonly after: string } {
   const { term } = message;
   switch (message.type) {
@@ -116,7 +118,7 @@ function range(entries: readonly Entry[]): string {
   return first === last ? at(first) : `${at(first)} to ${at(last)}`;
 }
 
-/** Whether the message is only a heartbeat or its answer. */
+/** Whether the message is an append without entries (a heartbeat) or an accepting reply to any append. */
 export function isBeat(message: Message): boolean {
   if (message.type === 'append') return message.entries.length === 0;
   return message.type === 'appendReply' && message.result.accepted;

@@ -5,19 +5,22 @@ export interface Lane {
   readonly from: SimulatedSocket;
   readonly to: SimulatedSocket;
   readonly kind: 'client' | 'peer';
-  /** The direction towards the side that has connected. */
+  /** True for the direction from the side that accepted the connection to the side that dialled. */
   readonly isBack: boolean;
-  /** Messages never arrive before earlier ones. */
+  /** The arrival time of the last message that was sent. Later messages never arrive before it. */
   lastArrivalMs: number;
-  /** In the order of sending and of arrival. */
+  /** The messages in transit, in the order of sending, which is also the order of arrival. */
   readonly underWay: { readonly delivery: Delivery; readonly bytes: Uint8Array | undefined }[];
-  /** How many of them would have arrived without a block. */
+  /** How many messages in `underWay` are overdue because the link between the two hosts is blocked. */
   held: number;
-  /** The first frame is the hello. After the second, messages may be repeated on the connection. */
+  /**
+   * The number of frames delivered so far. The first frame is the hello of the handshake. Duplicated and replayed
+   * messages are injected only after the second frame.
+   */
   framesArrived: number;
 }
 
-/** Before the greeting was answered there are no requests. */
+/** Whether the first frame, which belongs to the handshake, has arrived. Until then no answers are dropped. */
 export function isWelcomed({ framesArrived }: Lane): boolean {
   return framesArrived >= 1;
 }

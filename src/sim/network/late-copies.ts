@@ -1,7 +1,7 @@
 /**
- * Sends writes of sessions once more after they were answered, on any connection of their client. This happens when a
- * write is delayed in the network and was repeated elsewhere meanwhile. In a session it must not change anything.
- * Writes outside of sessions are never copied.
+ * Makes duplicates of session writes that were already answered; the network delivers them later on any connection of
+ * the same client. This simulates a write that was delayed in the network while the client retried it at another node.
+ * The session must keep the duplicate from changing anything. Writes outside of sessions are never duplicated.
  */
 import { decodeClientFrame, decodeServerFrame, encodeClientMessages } from '../../wire/client-codec.ts';
 import type { ClientMessage } from '../../wire/client-protocol.ts';
@@ -9,13 +9,15 @@ import type { SimulatedSocket } from './simulated-socket.ts';
 
 type Write = Extract<ClientMessage, { type: 'write' }>;
 
-/** These frames come from our own encoders. */
+/** A generous size limit for decoding: the frames come from Quorate's own encoders and can be trusted. */
 const FRAME_LIMITS = { frameBytesMax: 64 * 1024 * 1024 };
-/** The SDK counts its requests from 1, so it ignores an answer with this number. */
+/**
+ * Added to the request id of a duplicated write. The SDK counts its ids from 1, so it ignores the duplicate's answer.
+ */
 const ID_OF_COPY = 2 ** 31;
 
 export class LateCopies {
-  /** Writes without an answer, by the socket on which they were sent. */
+  /** The session writes that have no answer yet, by the client's socket and then by request id. */
   readonly #asked = new WeakMap<SimulatedSocket, Map<number, Write>>();
 
   asked(by: SimulatedSocket, frame: Uint8Array): void {

@@ -1,19 +1,19 @@
 /**
- * Loses, duplicates, reorders and delays raft messages, like an unreliable network. TCP hides all of this, but the core
- * must not depend on it. The other messages of a frame rely on their order and are not changed.
+ * Loses, duplicates, reorders and delays Raft messages, like an unreliable network. TCP hides such faults, but the Raft
+ * core must not depend on TCP. The other peer messages in a frame rely on ordered delivery and are left unchanged.
  */
 import { decodePeerFrame, encodePeerMessages } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-protocol.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { MessageFaults } from './weather.ts';
 
-/** These frames come from our own encoder. */
+/** A generous size limit for decoding: the frames come from Quorate's own encoder and can be trusted. */
 const FRAME_LIMITS = { frameBytesMax: 64 * 1024 * 1024 };
 
 export interface Treated {
-  /** The part that arrives in order; null if there is none. */
+  /** The part of the frame that is delivered normally, in order; null if nothing is left of the frame. */
   readonly inTurn: Uint8Array | null;
-  /** The parts that arrive separately, after these delays. */
+  /** Raft messages that are delivered out of order on the same connection, each after its own delay. */
   readonly later: readonly { readonly delayMs: number; readonly bytes: Uint8Array }[];
   readonly replays: readonly { readonly delayMs: number; readonly bytes: Uint8Array }[];
 }

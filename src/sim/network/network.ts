@@ -1,9 +1,10 @@
 /**
- * Connections between processes on simulated hosts, with the current network faults.
+ * Connections between processes on simulated hosts, subject to the current network faults.
  *
- *   connect ── a delay ──► accepted, or refused ── a delay ──► open        if blocked, every packet waits until the block ends
- *   a process is killed    its host closes the connections, and the other side notices after a delay
- *   a machine fails        the other side notices nothing (half-open) until it sends to the machine after its restart
+ * - Connecting: after a delay the target accepts or refuses, and after another delay the dialling side learns it.
+ * - While a link is blocked, every packet waits until the block ends.
+ * - When a process is killed, its host closes its connections, and the other side notices after a delay.
+ * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
  */
 import { formatEndpoint } from '../../wire/endpoints.ts';
 import type { Endpoint } from '../../wire/endpoints.ts';
@@ -20,7 +21,7 @@ import type { CopyRate, Weather } from './weather.ts';
 
 export interface Port {
   readonly resident: Resident;
-  /** Ports for nodes carry raft messages, which have additional faults. */
+  /** Who connects to this port. Connections of peers carry Raft messages, which get the faults of message-faults.ts. */
   readonly kind: 'client' | 'peer';
   accept(socket: SimulatedSocket): void;
 }
@@ -29,7 +30,7 @@ interface NetworkParts {
   readonly kernel: Kernel;
   readonly weather: Weather;
   readonly trace: TraceHash;
-  /** @default 1 */
+  /** Multiplies the size of frames from nodes to clients, so that a few frames fill the send buffer. @default 1 */
   readonly socketScale?: number;
 }
 
@@ -46,7 +47,7 @@ export class Network implements SocketNetwork {
   #answersLost = 0;
   readonly #socketScale: number;
 
-  /** `socketScale` applies to messages from nodes to clients, see SimulatedSocket. */
+  /** `socketScale` multiplies the size of frames from nodes to clients, so that a few frames fill the send buffer. */
   constructor({ kernel, weather, trace, socketScale = 1 }: NetworkParts) {
     this.#socketScale = socketScale;
     this.weather = weather;
@@ -63,7 +64,7 @@ export class Network implements SocketNetwork {
     };
   }
 
-  /** Ends when the process dies or the returned function is called. */
+  /** Accepts connections at the address until the listening process dies or the returned function is called. */
   listen(address: Endpoint, port: Port): () => void {
     const name = formatEndpoint(address);
     this.#ports.set(name, port);
@@ -78,7 +79,7 @@ export class Network implements SocketNetwork {
     return socket;
   }
 
-  /** A blocked packet is sent again a second later, like TCP's first repetition of a SYN. */
+  /** Sends a connection request. While the link is blocked, it is retried after a second, like a TCP SYN. */
   #knock(socket: SimulatedSocket, address: Endpoint): void {
     const { host } = address;
     const { weather } = this;
@@ -124,7 +125,7 @@ export class Network implements SocketNetwork {
 
   forget(socket: SimulatedSocket): void {
     const lane = this.#lanes.get(socket);
-    // Messages that were sent before the end still arrive.
+    // Keep the lane while messages are in transit: what was sent before the socket closed must still arrive.
     if (lane?.underWay.length === 0) this.#lanes.delete(socket);
   }
 
@@ -164,7 +165,7 @@ export class Network implements SocketNetwork {
     }
   }
 
-  /** Uses any current connection of the client. */
+  /** Delivers a duplicate of a client's write on a randomly chosen connection that the client's host has now. */
   #bringCopy(host: string, copy: Uint8Array, draws: RandomStream): void {
     const lanes = [...this.#lanes.values()].filter(
       (lane) => lane.kind === 'client' && !lane.isBack && lane.from.owner.host === host && isGreeted(lane),
@@ -172,7 +173,10 @@ export class Network implements SocketNetwork {
     if (lanes.length > 0) this.#inject(draws.pick(lanes), copy);
   }
 
-  /** `bytes` may differ from the sent frame, whose length counts in the sender's buffer. */
+  /**
+   * Schedules the arrival of a delivery. `bytes`, if given, arrives in place of the original frame, whose length still
+   * counts in the sender's send buffer.
+   */
   #send(lane: Lane, delivery: Delivery, bytes?: Uint8Array): void {
     const nowMs = this.#kernel.now();
     const [from, to] = [lane.from.owner.host, lane.to.owner.host];
@@ -197,8 +201,8 @@ export class Network implements SocketNetwork {
     if (delivery.type === 'frame') lane.from.arrived(delivery.bytes.length);
     else this.#lanes.delete(lane.from);
     if (!lane.to.owner.isAlive) {
-      // A running host answers that the connection does not exist. A host that is down does not answer, and a process
-      // that has ended gets no answer.
+      // The receiving process is dead. If its host is up again, the host answers with a connection reset, provided that
+      // the sender is still alive to receive it.
       if (delivery.type === 'frame' && lane.from.owner.isAlive) this.#reset(lane);
       return;
     }
@@ -218,14 +222,14 @@ export class Network implements SocketNetwork {
     this.#trace.bytes(bytes);
   }
 
-  /** Arrives out of order, before the other messages on the connection. */
+  /** Delivers an extra frame at once, ahead of the messages in transit on this connection. */
   #inject(lane: Lane, bytes: Uint8Array): void {
     if (!isGreeted(lane) || !lane.to.isOpen || !lane.to.owner.isAlive || this.#isBlocked(lane)) return;
     this.#count(bytes);
     lane.to.owner.run(() => lane.to.receive({ type: 'frame', bytes }));
   }
 
-  /** Uses the current connection between the two hosts in that direction. */
+  /** Delivers old Raft messages again, on whichever peer connection now leads from their sender to their receiver. */
   #replay(old: Lane, bytes: Uint8Array): void {
     const [from, to] = [old.from.owner.host, old.to.owner.host];
     for (const lane of this.#lanes.values()) {
@@ -254,7 +258,7 @@ export class Network implements SocketNetwork {
     return this.weather.isBlocked(from.owner.host, to.owner.host);
   }
 
-  /** The operating system closes the sockets of a killed process, so the other sides notice. */
+  /** Closes all connections of a killed process, as the operating system does, so that the other sides notice. */
   processKilled(resident: Resident): void {
     for (const lane of this.#lanesOf(resident)) this.#send(lane, { type: 'end' });
   }
@@ -270,7 +274,7 @@ export class Network implements SocketNetwork {
     }
   }
 
-  /** The machine fails. The other sides notice nothing until they send something (half-open). */
+  /** Drops the connections of a failed machine without closing them. The other sides notice nothing (half-open). */
   machineLost(resident: Resident): void {
     for (const lane of this.#lanesOf(resident)) this.#lanes.delete(lane.from);
   }

@@ -6,11 +6,13 @@ export interface Resident {
   readonly host: Host;
   readonly isAlive: boolean;
   /**
-   * The process reads a stream. Its messages are lost only with the whole connection, so answers to it are never
-   * dropped.
+   * True for a client that reads a watch stream. The "lost answers" fault never drops frames to such a client, because
+   * parts of a stream can be lost only together with the whole connection.
    */
   readonly followsStream?: boolean;
-  /** Returns the caller name that it uses. @default its host, as an address */
+  /**
+   * Returns the caller identity under which nodes see a connection of this process. @default the address of its host
+   */
   readonly caller?: () => ClientCaller;
   /**
    * Runs the task now. If the process is paused, the task runs later, in order. If it has ended, the task never runs.

@@ -7,11 +7,11 @@ import type { Resident } from './resident.ts';
 
 export type Delivery =
   | { readonly type: 'frame'; readonly bytes: Uint8Array }
-  /** The other side is gone. */
+  /** The other side has closed the connection, or its process has ended. */
   | { readonly type: 'end' };
 
 export interface SocketNetwork {
-  /** Sends it to the other side. */
+  /** Sends a frame, or the end of the connection, from this socket to the other side. */
   transmit(from: SimulatedSocket, delivery: Delivery): void;
   /** Runs a task later in the process that owns the socket. */
   later(socket: SimulatedSocket, delayMs: number, task: () => void): void;
@@ -20,9 +20,9 @@ export interface SocketNetwork {
 
 type Listener = (...args: never[]) => void;
 
-/** The amount that the system's socket buffers hold before `bufferedAmount` increases. */
+/** How many bytes the operating system's socket buffer holds before `bufferedAmount` begins to increase. */
 const KERNEL_BUFFER_BYTES = 256 * 1024;
-/** How long ws waits for the other side's close frame. */
+/** How long the `ws` library waits for the other side's close frame before it destroys the socket. */
 const CLOSE_TIMEOUT_MS = 5_000;
 
 export class SimulatedSocket implements DialledSocket {
@@ -32,11 +32,11 @@ export class SimulatedSocket implements DialledSocket {
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
   #other: SimulatedSocket | null = null;
   #paused = false;
-  /** Arrived while the socket was paused. */
+  /** Deliveries that arrived while the socket was paused. `resume` processes them. */
   readonly #unread: Delivery[] = [];
   #bytesUnderWay = 0;
   readonly #scale: number;
-  /** Callbacks that are called when the system has taken this many more bytes. */
+  /** Callbacks of `send` that wait for the send buffer to drain. Each is called after `leftBytes` more have left. */
   readonly #untold: { leftBytes: number; readonly sent: () => void }[] = [];
 
   /** `scale` multiplies the size of messages in transit, so that a few of them fill the buffers. */
@@ -82,7 +82,7 @@ export class SimulatedSocket implements DialledSocket {
       return;
     }
     this.#bytesUnderWay += frame.length;
-    // Copied, because the sender may reuse its memory after the callback.
+    // The frame is copied, because the sender may reuse its memory after the `sent` callback.
     this.#network.transmit(this, { type: 'frame', bytes: new Uint8Array(frame) });
     if (sent === undefined) return;
     const leftBytes = this.bufferedAmount / this.#scale;
@@ -114,32 +114,32 @@ export class SimulatedSocket implements DialledSocket {
     for (const delivery of this.#unread.splice(0)) this.#receive(delivery);
   }
 
-  /** For the network: both sides exist. */
+  /** Called by the network when the connection is accepted: links this socket to the socket at the other end. */
   connect(other: SimulatedSocket): void {
     this.#other = other;
     if (this.#state === 'connecting') this.#state = 'open';
   }
 
-  /** For the network: tells the side that has connected. */
+  /** Called by the network on the dialling side when the connection is established. Emits `open`. */
   announceOpen(): void {
     if (this.#state === 'open') this.#emit('open');
   }
 
-  /** For the network: the address does not answer. */
+  /** Called by the network if no process listens at the dialled address. Emits ECONNREFUSED and closes the socket. */
   refuse(reason: string): void {
     if (this.#state !== 'connecting') return;
     this.#emit('error', Object.assign(new Error(reason), { code: 'ECONNREFUSED' }));
     this.#end();
   }
 
-  /** For the network: the connection no longer exists. */
+  /** Called by the network to reset the connection. Emits ECONNRESET and closes the socket. */
   reset(): void {
     if (this.#state === 'closed') return;
     this.#emit('error', Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' }));
     this.#end();
   }
 
-  /** For the network: the bytes have left the sender's buffers. */
+  /** Called by the network when this many sent bytes were delivered or dropped, which frees them in the send buffer. */
   arrived(bytes: number): void {
     this.#bytesUnderWay -= bytes;
     for (const each of this.#untold) each.leftBytes -= bytes;
@@ -151,7 +151,7 @@ export class SimulatedSocket implements DialledSocket {
     if (next !== undefined) this.#network.later(this, 0, next.sent);
   }
 
-  /** For the network: a message has arrived at this side. */
+  /** Called by the network when a frame, or the end of the connection, arrives at this socket. */
   receive(delivery: Delivery): void {
     if (this.#paused) this.#unread.push(delivery);
     else this.#receive(delivery);
@@ -164,7 +164,7 @@ export class SimulatedSocket implements DialledSocket {
         if (this.#state === 'open') this.#emit('message', delivery.bytes, true);
         return;
       case 'end':
-        // Answers a close that the other side began.
+        // The other side began the close handshake, so answer with this side's close.
         if (this.#state === 'open') this.#network.transmit(this, { type: 'end' });
         return this.#end();
     }

@@ -1,16 +1,17 @@
 /**
- * The current network faults, for each directed pair of hosts. This is data only, which the schedule of faults can
- * change at any time; `network.ts` applies it.
+ * The current network faults, for each directed pair of hosts. This is data only, which the fault schedule can change
+ * at any time; `network.ts` applies it.
  *
- *   blocked    nothing arrives. Messages wait, as TCP would send them again, and arrive after the block ends
- *   clogged    everything arrives, but not before a certain time
- *   late       everything takes longer, with a delay that grows up to a limit, as when a queue fills. No frame is far behind the one before it, so connections remain
- *   narrow     a limited number of bytes in a millisecond: each frame waits for those before it
- *   delay      drawn for each frame, from least to least + spread, mostly near the least
- *   loss       percent of frames that TCP must send again. They and all later ones arrive later
- *   answers    percent of frames from nodes to clients that are lost while the connection remains, as in a proxy
- *   copies     percent of writes in sessions that arrive once more, up to a certain time after their answer
- *   messages   faults of raft messages inside frames that do arrive, because the core must not rely on the network
+ * - blocked: nothing arrives. Frames wait, as TCP would retransmit them, and arrive after the block ends.
+ * - clogged: everything arrives, but not before a certain time.
+ * - late: the latency grows steadily up to a limit, as when a queue fills. The gaps between frames stay short, so
+ *   connections do not time out.
+ * - narrow: the bandwidth is limited, in bytes per millisecond. Each frame waits for the frames before it.
+ * - delay: the latency of each frame is drawn from least to least + spread, mostly near the least.
+ * - loss: the percentage of frames that TCP must retransmit, which delays them and all later frames.
+ * - answers: the percentage of frames from nodes to clients that are lost while the connection stays open.
+ * - copies: the percentage of session writes that arrive a second time, up to a certain time after their answer.
+ * - messages: faults of Raft messages inside frames that do arrive. The Raft core must not rely on the network.
  */
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
@@ -23,7 +24,7 @@ export interface DirectedPair {
 
 export interface LatePair extends DirectedPair {
   readonly lateMs: number;
-  /** When it began. The delay grows from then on. */
+  /** When the fault began. The extra latency equals the time since then, up to `lateMs`. */
   readonly sinceMs: number;
 }
 
@@ -43,13 +44,13 @@ export interface CopyRate {
   readonly lateMs: number;
 }
 
-/** In percent of raft messages. */
+/** The probability of each fault, in percent. It is drawn once for all Raft messages of a frame. */
 export interface MessageFaults {
   readonly dropped: number;
   readonly doubled: number;
-  /** Delayed by up to a tenth of a second, so that later messages overtake it. */
+  /** The percentage of messages that are delayed by up to 100 ms, so that later messages overtake them. */
   readonly delayed: number;
-  /** Delivered again seconds later, on the current connection, even after a restart of either side. */
+  /** The percentage of messages that are delivered again up to 10 s later, even after a restart of either side. */
   readonly replayed: number;
 }
 
@@ -107,29 +108,29 @@ export class Weather {
     this.#clogged.clear();
   }
 
-  /** Replaces all late pairs. If a pair is listed twice, the last one counts. */
+  /** Replaces the list of links with extra latency. If a link is listed twice, its last entry counts. */
   setLate(pairs: readonly LatePair[]): void {
     this.#late = new Map(pairs.map((late) => [pair(late.from, late.to), late]));
   }
 
-  /** Replaces all narrow pairs. */
+  /** Replaces the list of links with limited bandwidth. */
   setNarrow(pairs: readonly NarrowPair[]): void {
     this.#narrow = new Map(pairs.map(({ from, to, bytesPerMs }) => [pair(from, to), bytesPerMs]));
   }
 
-  /** Returns the duration of sending this many bytes, without waiting for others. */
+  /** Returns how long the link's bandwidth limit takes to let this many bytes through; 0 if there is no limit. */
   transferMs(from: Host, to: Host, bytes: number): number {
     return this.#narrow.size === 0
       ? 0
       : bytes / (this.#narrow.get(pair(from, to)) ?? Number.POSITIVE_INFINITY);
   }
 
-  /** The watcher is called whenever a block ends. */
+  /** Registers a callback that is called whenever a blocked link is unblocked. */
   onChange(watcher: () => void): void {
     this.#watchers.push(watcher);
   }
 
-  /** Returns how long a message that is sent now takes. */
+  /** Draws the latency, in milliseconds, of a frame that is sent now from one host to the other. */
   delayMs(from: Host, to: Host, nowMs: number): number {
     const { delayLeastMs, delaySpreadMs, lossPercent } = this.#climate;
     const draws = this.streamOf(from, to);
@@ -145,7 +146,7 @@ export class Weather {
     );
   }
 
-  /** Returns the random stream of a directed pair. */
+  /** Returns the random stream that decides the delays and faults on the link from one host to the other. */
   streamOf(from: Host, to: Host): RandomStream {
     let streams = this.#streams.get(from);
     if (streams === undefined) {

@@ -1,14 +1,15 @@
 /**
- * One process from its start to its end. All events reach it through this class. If it is paused (SIGSTOP, a long
- * garbage collection, a busy machine), it later gets all events in their order. After its end it gets none. It has its
- * own clock, which may run fast or slow and jump ahead, but never back (CLOCK_MONOTONIC).
+ * One simulated process of a node, from its start to its end. All events reach the process through this class. While
+ * the process is paused (SIGSTOP, a long garbage collection, a busy machine), its events are queued and later delivered
+ * in order. After its end it gets no events. The process has its own clock, which may run fast or slow and jump ahead,
+ * but never goes back (CLOCK_MONOTONIC).
  */
 import type { HostClock } from '../../server/contract/host.ts';
 import type { Cancel, Kernel } from '../kernel/kernel.ts';
 import type { Resident } from '../network/resident.ts';
 
 interface Timer {
-  /** By the clock of the process. */
+  /** When the timer fires, in milliseconds of the process's own clock. */
   readonly dueMs: number;
   readonly task: () => void;
   cancel: Cancel;
@@ -18,29 +19,32 @@ interface IncarnationParts {
   readonly host: string;
   readonly kernel: Kernel;
   readonly crashed: (error: unknown) => void;
-  /** @default 0 */
+  /** How long one turn of the node's event loop takes, in virtual milliseconds. @default 0 */
   readonly turnMs?: number | undefined;
 }
 
 export class Incarnation implements Resident {
   readonly host: string;
   readonly clock: HostClock;
-  /** Whether its current actions settle promises. Their reactions then run before the next event. */
+  /**
+   * True while the tasks of this process may settle promises, as during startup and shutdown. The kernel then waits for
+   * promise callbacks after each task, which is slower.
+   */
   promising = true;
   readonly #kernel: Kernel;
   readonly #crashed: (error: unknown) => void;
   #alive = true;
   #asleepUntilMs = 0;
   #sleeping: (() => void)[] = [];
-  /** The value of the clock at the kernel's time `#anchorMs`. It advances at `#rate` from there. */
+  /** The reading of the process's clock at the kernel time `#anchorMs`. From then on the clock advances at `#rate`. */
   #clockMs = 1_000;
   #anchorMs: number;
   #rate = 1;
   readonly #timers = new Set<Timer>();
 
   /**
-   * `crashed` gets uncaught errors of the process. If `turnMs` is set, a turn takes this long, and events wait for the
-   * next one.
+   * `crashed` is called with each uncaught error of the process. `turnMs` delays every `endOfTurn` callback, which
+   * simulates the time that a turn of the node's event loop takes.
    */
   constructor({ host, kernel, crashed, turnMs = 0 }: IncarnationParts) {
     this.host = host;
@@ -85,7 +89,7 @@ export class Incarnation implements Resident {
     });
   }
 
-  /** Resumes the process early. */
+  /** Ends a pause early and runs the events that were queued during the pause. */
   awaken(): void {
     this.#asleepUntilMs = 0;
     this.#wake();
@@ -98,7 +102,7 @@ export class Incarnation implements Resident {
     this.#timers.clear();
   }
 
-  /** 1 is the true speed. */
+  /** Sets the speed of the process's clock relative to virtual time: 1 is accurate, 2 is twice as fast. */
   setClockRate(rate: number): void {
     this.#clockMs = this.#readClock();
     this.#anchorMs = this.#kernel.now();
@@ -125,7 +129,7 @@ export class Incarnation implements Resident {
     };
   }
 
-  /** A timer that is due while the process is paused may still be cancelled. */
+  /** Schedules the timer in the kernel. A timer that falls due during a pause can be cancelled until its task runs. */
   #arm(timer: Timer): void {
     const realMs = Math.max(0, timer.dueMs - this.#readClock()) / this.#rate;
     timer.cancel = this.#kernel.schedule(realMs, () =>
@@ -135,7 +139,7 @@ export class Incarnation implements Resident {
     );
   }
 
-  /** Timers follow the process's own clock. */
+  /** Reschedules all timers after the process's clock has jumped or changed its rate. */
   #clockChanged(): void {
     for (const timer of this.#timers) {
       timer.cancel();

@@ -1,7 +1,7 @@
 /**
- * A log that reports what has become durable and what is read. After a truncation it reads the log at once, as a leader
- * would do later. So a cache or a block that still has removed entries is always detected, and not once in a thousand
- * runs.
+ * Wraps a node's log store and reports to the laws which writes have become durable and which entries are read. After a
+ * truncation the wrapper reads the new entries back at once, as a leader would do later. So a cache or a block that
+ * still holds removed entries is always detected, and not only once in a thousand runs.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { Write } from '../../raft/contract/io.ts';
@@ -15,7 +15,7 @@ import type { Incarnation } from './incarnation.ts';
 
 const PAGE_BYTES = 4 * 1024 * 1024;
 
-/** Results reach the process as its own events. */
+/** Returns the wrapped log store. Its callbacks run through `self.run`, so they wait while the process is paused. */
 export function observedLog(
   log: LogStore,
   node: MemberId,
@@ -23,13 +23,13 @@ export function observedLog(
   observe: (observation: Observation) => void,
   kernel: Kernel,
 ): LogStore {
-  /** Increases when a truncation begins and when it ends, so it is odd during one. */
+  /** A counter that increases when a truncation begins and again when it ends: it is odd during a truncation. */
   let cuts = 0;
   const read: LogStore['read'] = (from, to, bytesMax, done) => {
     const before = cuts;
     kernel.promised();
     log.read(from, to, bytesMax, (error, entries) => {
-      // Entries that are being removed may be read or not.
+      // A read that overlaps a truncation may or may not see the removed entries, so it is not reported to the laws.
       const isSettled = before % 2 === 0 && cuts === before;
       if (error === null && isSettled) observe({ type: 'read', node, from, entries });
       done(error, entries);
@@ -37,7 +37,7 @@ export function observedLog(
   };
   const readBack = ({ truncateFrom, append }: Write): void => {
     const last = append.at(-1)?.index ?? 0;
-    // The last entry is also read separately, because it is found by another key.
+    // Read from the truncation point, and also the last entry alone, which the store looks up under another key.
     for (const from of new Set([truncateFrom ?? last, last])) {
       read(from, last, PAGE_BYTES, (error) => {
         if (error === null || !self.isAlive || isOfTheDisk(error)) return;
@@ -76,7 +76,7 @@ export function observedLog(
   };
 }
 
-/** Reads everything that is not compacted. */
+/** Reads all entries that the log had when it was opened, from after its base to its last entry. */
 export async function readAll(log: LogStore): Promise<readonly Entry[]> {
   const { base, last } = log.recovered;
   const entries: Entry[] = [];

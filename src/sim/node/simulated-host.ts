@@ -1,4 +1,4 @@
-/** The `NodeHost` of a simulated node. Everything that it does is an event of the kernel. */
+/** Implements `NodeHost` (clock, random numbers, disk, network) for a simulated node, on events of the kernel. */
 import type { Output } from '../../raft/contract/io.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
@@ -20,14 +20,14 @@ import type { Incarnation } from './incarnation.ts';
 import { observedLog, readAll } from './observed-log.ts';
 import type { BoundListeners, ListenerHandlers } from '../../server/contract/listening.ts';
 
-/** Limits that replace those of the product. */
+/** Limits and settings that replace the production defaults in a simulated node. */
 export interface Tuning {
   readonly coreTuning: Partial<CoreTuning>;
   readonly sessionLimits: SessionLimits;
-  /** @default so small that even a small state has several chunks */
+  /** The size of a snapshot chunk. @default 2,048, so that even the snapshot of a small state has several chunks */
   readonly snapshotChunkBytes?: number;
   readonly scrubPace?: ScrubPace;
-  /** @default none */
+  /** How long one turn of the node's event loop takes, in virtual milliseconds. @default 0 */
   readonly turnMs?: number;
   /** The free disk space at the start. @default unknown */
   readonly freeBytes?: number | null;
@@ -39,10 +39,10 @@ export interface Surroundings extends Omit<Tuning, 'freeBytes'> {
   readonly random: RandomStream;
   readonly disk: ProcessDisk;
   readonly levels: VersionRange;
-  /** null means that the free space is unknown; the node then never asks again. */
+  /** Returns the free disk space. After null (unknown) the node stops polling for it. */
   freeBytes(this: void): number | null;
   observe(this: void, observation: Observation): void;
-  /** Returns 32 hex digits for the next new directory. */
+  /** Returns the incarnation, as 32 hex digits, for the next data directory that the node creates. */
   incarnation(this: void): string;
   opened(this: void, member: MemberId): void;
   readonly tap: LoopTap;
@@ -117,7 +117,7 @@ function callerOf(client: SimulatedSocket | null): ClientCaller {
   return client?.owner.caller?.() ?? callerAt(client?.owner.host ?? '');
 }
 
-/** Reports the directory's owner and what was found in it. */
+/** Wraps a data directory and reports to the laws which member owns it and what its log contains when opened. */
 function observedDirectory(
   directory: NodeDirectory,
   self: Incarnation,
@@ -187,7 +187,10 @@ export function incarnationAt(place: number): string {
   return place.toString(16).padStart(32, '0');
 }
 
-/** Reports the events of the core to the laws. All nodes calculate a digest at the same indexes. */
+/**
+ * Returns the hooks that report the node's messages, writes, applied entries and reads to the laws. The state digest is
+ * calculated at every 16th index, so that the digests of different nodes can be compared.
+ */
 export function observingTap(
   member: () => MemberId,
   observe: Surroundings['observe'],

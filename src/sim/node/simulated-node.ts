@@ -26,7 +26,7 @@ export interface World {
   readonly random: RandomSource;
   observe(observation: Observation): void;
   note(line: () => string): void;
-  /** The process has ended by itself with this error; null after an orderly stop. */
+  /** Called when a node's process exits without being killed: with its fatal error, or null after an orderly stop. */
   ended(node: SimulatedNode, error: QuorateError | null): void;
 }
 
@@ -40,31 +40,31 @@ interface Process {
   readonly self: Incarnation;
   readonly disk: ProcessDisk;
   readonly running: RunningNode;
-  /** The highest feature level that it supports. */
+  /** The highest feature level that the software version of this process supports. */
   readonly levelMax: number;
 }
 
 export class SimulatedNode {
-  /** Its name. */
+  /** The node's name, such as `n1`. It is also the name of its host. */
   readonly id: string;
-  /** The member that its current directory belongs to. */
+  /** The member id (name and incarnation) of the node's current data directory. */
   member: MemberId;
   readonly disk: SimulatedDisk;
   /**
-   * The free space that its disk reports. If it is null at the start, the process does not watch it, which saves
-   * events.
+   * The free space that the node's disk reports; null for unknown. If it is null when a process starts, that process
+   * does not poll the free space, which saves simulation events.
    */
   freeBytes: number | null;
-  /** The feature levels that its version supports, from the next start on. */
+  /** The feature levels that the node's software version supports. A change takes effect at the next start. */
   levels: VersionRange = LEVELS;
-  /** Called for every step of a durable operation in any process. They may end the process at that point. */
+  /** Callbacks for every step of a durable disk operation on this node. A callback may crash the process there. */
   readonly watchers = new Set<(step: DurableStep) => void>();
   readonly #settings: NodeSettings;
   readonly #tuning: Tuning;
   readonly #world: World;
   #process: Process | null = null;
   #starts = 0;
-  /** When the last process of each version ended, by the highest feature level that it supported. */
+  /** Maps a software version, identified by its highest feature level, to the time when its last process ended. */
   readonly #ranUntilMs = new Map<number, number>();
   #directories = 0;
   #stopping = false;
@@ -80,7 +80,7 @@ export class SimulatedNode {
     this.#world = world;
   }
 
-  /** Asked to stop but still running, because clients have some time to disconnect. */
+  /** True if the process was asked to stop but is still running, because it gives its clients time to disconnect. */
   get isStopping(): boolean {
     return this.#stopping && this.isRunning;
   }
@@ -89,7 +89,7 @@ export class SimulatedNode {
     return this.#process !== null;
   }
 
-  /** When a process that supports this feature level last ran here; -Infinity for never. */
+  /** Returns the last time at which this node ran a process that supports the feature level; -Infinity for never. */
   supportedUntilMs(level: number): number {
     if (this.#process !== null && this.#process.levelMax >= level) return this.#world.kernel.now();
     return Math.max(...[...this.#ranUntilMs].map(([max, untilMs]) => (max >= level ? untilMs : -Infinity)));
@@ -107,7 +107,10 @@ export class SimulatedNode {
     return this.running?.core?.loop.view.isLeader ?? false;
   }
 
-  /** The node needs a snapshot of another one: it lacks compacted entries or has lost all data. */
+  /**
+   * True if the node needs a snapshot from a peer, because it lacks compacted entries, or if its Raft core has not
+   * started yet, as after the loss of all data.
+   */
   get isBehind(): boolean {
     return this.running !== null && (this.running.core?.isBehind ?? true);
   }
@@ -116,7 +119,10 @@ export class SimulatedNode {
     return this.running?.core?.loop.view.term ?? 0;
   }
 
-  /** Sets the free space as a share of the reserve, if the disk reports it; null restores the value at the start. */
+  /**
+   * Sets the reported free space to `share` times the node's disk reserve; null restores the initial free space. Has no
+   * effect if the disk does not report its free space.
+   */
   leaveFree(share: number | null): void {
     if (this.freeBytes === null) return;
     this.#hasRunShort ||= share !== null;
@@ -124,12 +130,14 @@ export class SimulatedNode {
       share === null ? (this.#tuning.freeBytes ?? null) : share * this.#settings.diskReserveBytes;
   }
 
-  /** A disk operation has failed or the disk was full, so a process may end with IO_FAILED. */
+  /**
+   * True if a disk operation has ever failed or disk space has been low. Only then may a process end with IO_FAILED.
+   */
   get hasHadDiskTrouble(): boolean {
     return this.disk.hasRefused || this.#hasRunShort;
   }
 
-  /** What an operator does with a directory that seems to be from another version. */
+  /** Wipes the data directory, as an operator does when the node refuses to open it. */
   emptyDirectory(): void {
     this.#world.note(() => `${this.id} gets an empty directory`);
     this.disk.damage({ kind: 'wiped' });
@@ -150,8 +158,8 @@ export class SimulatedNode {
     disk.onStep = (step) => {
       for (const watch of this.watchers) watch(step);
     };
-    // If the process is ended in the middle of a turn, its code runs to the end of the turn but has no effect on
-    // others.
+    // A process that is killed in the middle of a turn still runs its code to the end of that turn. Drop what it
+    // reports from then on, because a real process would be dead.
     const observe = (observation: Observation): void => {
       if (self.isAlive) this.#world.observe(observation);
     };
@@ -197,7 +205,7 @@ export class SimulatedNode {
     this.#end(process, death === 'kill' ? 'exit' : 'power cut');
   }
 
-  /** SIGTERM. */
+  /** Begins an orderly shutdown of the process, as SIGTERM does. */
   stop(): void {
     const process = this.#process;
     if (process === null) return;
@@ -208,13 +216,13 @@ export class SimulatedNode {
     process.self.run(() => {
       process.running.stop().then(
         () => this.#exit(process, null),
-        // The last write may fail like any other.
+        // The shutdown can fail, because its final disk write is subject to disk faults like any other write.
         (error: unknown) => this.#exit(process, asQuorateError(error)),
       );
     });
   }
 
-  /** The same as over HTTP. A refusal throws the reason. */
+  /** Asks this node to add or remove a member, as the HTTP API does. A refusal (a QuorateError) is ignored. */
   changeMembers(wish: MemberWish): void {
     const process = this.#process;
     process?.self.run(() => {

@@ -4,11 +4,11 @@ import type { Fault } from './faults.ts';
 /** A fault that is in progress. */
 export interface Active {
   readonly fault: Fault;
-  /** The node that was selected when the fault began. */
+  /** The node that the fault affects, selected when the fault began; null if the fault has no single target. */
   readonly node: SimulatedNode | null;
   readonly sinceMs: number;
-  /** Whether its connections are down at the moment. */
+  /** Whether the links that this fault blocks are blocked at the moment. A flapping link toggles this. */
   down: boolean;
-  /** Cancels the handlers that wait for events of disks. */
+  /** Functions that remove the fault's event handlers and timers. They are called when the fault ends. */
   readonly watches: (() => void)[];
 }

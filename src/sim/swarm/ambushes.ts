@@ -1,4 +1,4 @@
-/** Faults that wait for a certain event, usually of a disk. Each returns a function that cancels it. */
+/** Faults that strike when a certain event occurs, usually a disk write. Each returns a function that cancels it. */
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { MemberWish } from '../../server/cluster/changes.ts';
 import type { DurableStep } from '../disk/index.ts';
@@ -9,7 +9,7 @@ import type { Victims } from './victims.ts';
 type Of<K extends Harm['kind']> = Extract<Harm, { kind: K }>;
 type Unwatch = () => void;
 
-/** Acts at the n-th step of a durable operation from now. */
+/** Calls `act` when the node's disk has reported `steps` more stages of durable operations (see `DurableStep`). */
 export function atStep(node: SimulatedNode, steps: number, act: () => void): Unwatch {
   let left = steps;
   return watch(node, () => {
@@ -18,7 +18,7 @@ export function atStep(node: SimulatedNode, steps: number, act: () => void): Unw
   });
 }
 
-/** `died` is called so that the machine is started again. */
+/** Crashes the node `steps` disk stages after each log truncation begins, then calls `died`, which must restart it. */
 export function crashInTruncation(
   node: SimulatedNode,
   { death, steps }: Of<'crash in truncation'>,
@@ -35,7 +35,7 @@ export function crashInTruncation(
   });
 }
 
-/** Ends the sender or receiver of a snapshot after this many chunks, again and again. */
+/** Repeatedly crashes or stops a snapshot's sender or receiver, whenever the receiver has written `chunks` chunks. */
 export function breakTransfers(
   { end, how, chunks, downMs }: Of<'broken transfer'>,
   { kernel, nodes, revive }: Pick<Victims, 'kernel' | 'nodes' | 'revive'>,
@@ -69,7 +69,8 @@ export function damageAtMoment(
 ): Unwatch {
   return watch(node, (step) => {
     if (step.operation !== 'overwrite') return;
-    // The watermark is about to be written, and covers acknowledged entries.
+    // Overwrites are taken as writes of the watermark file. Just before such a write, the newest acknowledged entries
+    // are not covered by the watermark yet.
     const isUnrecorded = step.moment === 'begins' && node.disk.endsInUnrecordedEntries;
     const isPromise = step.moment === 'lands' && node.disk.endsInPromise;
     if (moment === 'after a promise' ? isPromise : isUnrecorded) destroy();
@@ -77,10 +78,13 @@ export function damageAtMoment(
 }
 
 const ASK_EVERY_MS = 100;
-/** A single node has no majority to lose and no other node to get data from. */
+/** Voters are removed only down to this number, because a single node has no peer to recover lost data from. */
 const VOTERS_LEAST = 2;
 
-/** Removes a member or adds a node. The request is repeated to the current leader, as an operator would do. */
+/**
+ * Removes the node from the cluster if it is a member, and adds it otherwise. The request is sent to the current leader
+ * again and again until the returned function is called.
+ */
 export function changeMembers(
   node: SimulatedNode,
   { kernel, nodes }: Pick<Victims, 'kernel' | 'nodes'>,

@@ -9,10 +9,10 @@ export class Archive {
   readonly #committed: Committed[] = [];
   #membership: Membership | null = null;
   #founders: readonly MemberId[] | null = null;
-  /** The last index at which any node has written a membership. */
+  /** The highest index at which any node has written a membership entry, committed or not. */
   #changeAt: LogIndex = 0;
 
-  /** From index 1 on. */
+  /** All committed entries from index 1 on, each with the time at which it was first applied. */
   get committed(): readonly Committed[] {
     return this.#committed;
   }
@@ -23,26 +23,29 @@ export class Archive {
   }
 
   /**
-   * Whether a change of members may still need a majority of old and of new ones. Then the loss of one more directory
-   * can stop the cluster for good, as with any Raft.
+   * Whether a membership change is uncommitted or joint. A quorum may then need both old and new voters, so losing one
+   * more data directory could stop the cluster for good, as with any Raft.
    */
   get isChanging(): boolean {
     return this.#changeAt > this.#committed.length || (this.#membership?.outgoing ?? []).length > 0;
   }
 
-  /** null until one of them has joined. */
+  /** The voters with which the cluster was founded; null until the first founder has opened its log. */
   get founders(): readonly MemberId[] | null {
     return this.#founders;
   }
 
-  /** Called by the first node that applies the entry. The laws check that the others apply the same. */
+  /** Stores an entry when the first node applies it. Later calls are ignored; the laws check that all nodes agree. */
   keep(entry: Entry, now: number): void {
     if (entry.index !== this.#committed.length + 1) return;
     this.#committed.push({ entry, atMs: now });
     if (entry.kind === 'membership') this.#membership = entry.membership;
   }
 
-  /** A node that makes a snapshot has applied its entries. So all compacted entries were observed before. */
+  /**
+   * Notes membership entries and founders, and returns the observation. A `started` observation gets the compacted
+   * entries added to its log. The archive has them all, because a node applied them before it made a snapshot.
+   */
   completed(observation: Observation): Observation {
     if (observation.type === 'persist') {
       for (const entry of observation.write.append)

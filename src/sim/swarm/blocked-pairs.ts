@@ -1,4 +1,4 @@
-/** The directed pairs of hosts that cannot communicate during a fault. */
+/** Calculates which directed links between hosts a network fault blocks or slows down. */
 import type { DirectedPair, Host, LatePair } from '../network/weather.ts';
 import type { Harm } from './faults.ts';
 
@@ -8,7 +8,7 @@ export interface Hosts {
   readonly watchers: readonly Host[];
 }
 
-/** `self` is the affected node. */
+/** Returns the directed links that the fault blocks. `self` is the host of the node that the fault targets. */
 export function blockedPairs(harm: Harm, self: Host, hosts: Hosts): readonly DirectedPair[] {
   const hostsOf = (numbers: readonly number[]): Host[] => hosts.nodes.filter((_, i) => numbers.includes(i));
   switch (harm.kind) {
@@ -66,7 +66,7 @@ export function blockedPairs(harm: Harm, self: Host, hosts: Hosts): readonly Dir
   }
 }
 
-/** Both directions between every host of the first list and every host of the second. */
+/** Returns the links in both directions between every host of the first list and every host of the second. */
 function between(these: readonly Host[], those: readonly Host[]): readonly DirectedPair[] {
   return these.flatMap((a) =>
     those.flatMap((b) => [
@@ -84,7 +84,7 @@ function isolation(self: Host, way: 'both' | 'in' | 'out', { nodes }: Hosts): re
   return way === 'out' ? outward : [...inward, ...outward];
 }
 
-/** Each node is connected only to the one before it and the one after it. */
+/** Returns the links to block so that the nodes form a ring, in which each reaches only its two neighbours. */
 function allButRing({ nodes }: Hosts): readonly DirectedPair[] {
   return nodes.flatMap((from, i) =>
     nodes.flatMap((to, j) => {
@@ -95,7 +95,7 @@ function allButRing({ nodes }: Hosts): readonly DirectedPair[] {
   );
 }
 
-/** The node and `companions` others on one side, and the rest on the other. */
+/** Returns the links to block so that `self` and `companions` other nodes are cut off from the remaining nodes. */
 function minority(self: Host, companions: number, { nodes }: Hosts): readonly DirectedPair[] {
   const others = nodes.filter((node) => node !== self);
   return between([self, ...others.slice(0, companions)], others.slice(companions));
@@ -108,7 +108,7 @@ function directedPairs(
   return pairs.map(([from, to]) => ({ from: nodes[from] ?? '', to: nodes[to] ?? '' }));
 }
 
-/** `self` is the affected node. */
+/** Returns the directed links to which the fault adds latency. `self` is the host of the node that it targets. */
 export function latePairs(harm: Harm, self: Host, sinceMs: number, hosts: Hosts): readonly LatePair[] {
   if (harm.kind === 'slow links') {
     return slowLinks(harm, hosts).map((pair) => ({ ...pair, lateMs: harm.lateMs, sinceMs }));
@@ -119,8 +119,8 @@ export function latePairs(harm: Harm, self: Host, sinceMs: number, hosts: Hosts)
 }
 
 /**
- * Pairs of nodes. If clients are included, the requests of a client are as late as the messages of the node with the
- * same number.
+ * Returns the links that a "slow links" fault delays. With `clientsToo`, for each slow link from node i to node j, the
+ * link from client i to node j is slow as well.
  */
 function slowLinks(harm: Extract<Harm, { kind: 'slow links' }>, hosts: Hosts): readonly DirectedPair[] {
   const { clients, nodes } = hosts;

@@ -14,7 +14,7 @@ export type Verdict =
 
 export interface CampaignOptions {
   readonly plan: PlanOptions;
-  /** Runs every seed a second time and compares. */
+  /** If true, each seed is run twice and the trace hashes are compared, to check that the run is deterministic. */
   readonly twice?: boolean;
 }
 

@@ -1,17 +1,17 @@
 /**
  * Calculates how much inaccurate clocks may change the duration of leases. Cluster time follows the leader's clock,
- * which may run fast or slow. When the clock jumps ahead, the leader counts at most one election timeout as time that
- * passed: beyond that it assumes that it was not running.
+ * which may run fast or slow. When its clock jumps ahead, the leader counts at most one election timeout as elapsed
+ * time, and treats the rest of the jump as a pause of its process.
  */
 import type { Fault } from './faults.ts';
 import type { Plan } from './plan.ts';
 
 type Clocks = Pick<Plan, 'faults' | 'timing'>;
 
-/** Both sides use whole milliseconds. */
+/** An allowance for rounding: nodes read their clocks in whole milliseconds, at both ends of an interval. */
 const ROUNDING_MS = 2;
 
-/** Returns the most that a leader's clock may have gained between two times. */
+/** Returns the most milliseconds that a leader's clock may have gained on true time between two times. */
 export function aheadMs({ faults, timing }: Clocks, fromMs: number, toMs: number): number {
   const parts = faults.map((fault) => {
     const { harm } = fault;
@@ -22,7 +22,7 @@ export function aheadMs({ faults, timing }: Clocks, fromMs: number, toMs: number
   return parts.reduce((sum, part) => sum + part, ROUNDING_MS);
 }
 
-/** Returns the most that it may have lost. */
+/** Returns the most milliseconds that a node's clock may have lost against true time between two times. */
 export function behindMs({ faults }: Clocks, fromMs: number, toMs: number): number {
   const parts = faults.map((fault) => {
     if (!('rate' in fault.harm)) return 0;

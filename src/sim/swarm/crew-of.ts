@@ -9,14 +9,14 @@ import { aheadMs } from './clock-grace.ts';
 import type { Plan } from './plan.ts';
 import { hostsOf } from './settings.ts';
 
-/** The longest timeout of a request. */
+/** The longest timeout that the simulated clients give to an ordinary request. */
 export const ANSWER_MS_MAX = 5_000;
 
 export interface Employer extends ClientWorld {
   readonly random: RandomSource;
 }
 
-/** `endpoints` has the address of every node. */
+/** Creates all simulated clients of a plan. `endpoints` has the client address of every node. */
 export function crewOf(
   plan: Plan,
   { kernel, network, random }: Employer,

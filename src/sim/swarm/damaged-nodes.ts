@@ -1,49 +1,49 @@
-/** Tracks nodes whose stored data was destroyed on purpose, until they have a vote again with another directory. */
+/** Tracks nodes whose stored data the simulator has damaged, until they are voters again with a new data directory. */
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 import { LawBroken } from '../laws/law.ts';
 import type { Observation } from '../laws/law.ts';
 
-/** Errors with which a node does not recover by itself. If its data is sound, they break a law. */
+/** Errors with which a node refuses to open its data directory. They are acceptable only if that data was damaged. */
 const REFUSALS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
 
 export class DamagedNodes {
   readonly #nodes: readonly SimulatedNode[];
-  /** The committed voters. */
+  /** Returns the voters of the last committed membership. */
   readonly #voters: () => readonly MemberId[];
   readonly #isChanging: () => boolean;
-  /** With the members that they were before. */
+  /** The damaged nodes, each with the member id that it had when it was damaged. */
   readonly #damaged = new Map<SimulatedNode, MemberId>();
   /**
-   * Nodes that have joined. If a directory is deleted before all have joined, the cluster may be founded again, because
-   * nothing was lost.
+   * The nodes that have opened their log as part of the cluster. No data is damaged until all founders have: before
+   * that, wiping a directory could legitimately lead to founding the cluster again.
    */
   readonly #founded = new Set<SimulatedNode>();
   /**
-   * A node that runs on an older copy of its directory without knowing it. The other nodes must detect this, so none of
-   * them is damaged meanwhile.
+   * The node whose directory was rolled back to an older copy and that has not noticed yet; null if there is none. Its
+   * peers must detect the rollback, so no node is damaged meanwhile.
    */
   #older: { readonly node: SimulatedNode; readonly member: MemberId } | null = null;
 
-  /** `isChanging`: a change of members has begun and may not be committed. */
+  /** `isChanging` returns whether a membership change has begun and is not yet complete. */
   constructor(nodes: readonly SimulatedNode[], voters: () => readonly MemberId[], isChanging: () => boolean) {
     this.#isChanging = isChanging;
     this.#nodes = nodes;
     this.#voters = voters;
   }
 
-  /** All founders have joined. Before that no node serves. */
+  /** True once all founders have joined the cluster. Until then no node is expected to serve clients. */
   get areFounded(): boolean {
     return this.#founded.size >= this.#voters().length;
   }
 
-  /** Some nodes have not recovered yet. */
+  /** True while at least one damaged node has not recovered. */
   get areSome(): boolean {
     this.#letGo();
     return this.#damaged.size > 0;
   }
 
-  /** Whether another node may be damaged without affecting a majority. */
+  /** Returns whether the node may be damaged now while a majority stays intact. If so, records it as damaged. */
   mayAdd(node: SimulatedNode): boolean {
     if (!this.areFounded || node.running?.core === null || this.#older !== null) return false;
     if (this.#isChanging()) return false;
@@ -54,7 +54,10 @@ export class DamagedNodes {
     return true;
   }
 
-  /** An older copy may have the incarnation that still votes. So its node has recovered only when it has a new one. */
+  /**
+   * Forgets the damaged nodes that have recovered, that is, are voters under a new incarnation. A node on an older copy
+   * of its directory has not recovered, even if the incarnation of that copy is a voter.
+   */
   #letGo(): void {
     for (const [node, before] of this.#damaged) {
       const isBack = node.member !== before && this.#voters().includes(node.member);
@@ -67,27 +70,27 @@ export class DamagedNodes {
     if (node !== undefined) this.#founded.add(node);
   }
 
-  /** `member` is the owner of the copied directory. */
+  /** Records that the node's directory was rolled back to an older copy. `member` is the member id in that copy. */
   putBack(node: SimulatedNode, member: MemberId): void {
     this.#older = { node, member };
   }
 
   /**
-   * The actions of a node on an older copy are not checked until it has another directory, because the other nodes must
-   * ignore them.
+   * Whether the observation comes from a node on an older copy of its directory. The laws skip such observations until
+   * that node has a new directory, because its peers must ignore it meanwhile.
    */
   countsForNothing({ type, node }: Observation): boolean {
     if (this.#older?.member !== node || type === 'ended') return false;
     return true;
   }
 
-  /** Its directory was opened or created again. */
+  /** Records that a node has opened a directory as `member`. A new member id ends that node's rollback. */
   opened(member: MemberId): void {
     if (this.#older !== null && this.#older.node.member === member && this.#older.member !== member)
       this.#older = null;
   }
 
-  /** The node may still be recovering its data. */
+  /** Whether the node was damaged and is not yet a voter again. */
   isRecovering(node: SimulatedNode): boolean {
     this.#letGo();
     return this.#damaged.has(node);
@@ -104,7 +107,8 @@ export class DamagedNodes {
   }
 
   /**
-   * A majority was never damaged at the same time, so all damaged nodes must have recovered.
+   * Checks at the end of a run that every member is running and is a voter. Damaged nodes must have recovered by now,
+   * because a majority was never damaged at the same time.
    * @throws LawBroken
    */
   areBack(members: readonly SimulatedNode[], nowMs: number): void {

@@ -1,7 +1,7 @@
 /**
- * Copies of data directories, as a backup of a machine makes them. A restored copy looks sound by itself. Only the
- * other nodes know how many writes its disk has had (server/cluster/write-counts.ts), and only if they know of more
- * than the copy contains. So a copy is restored only after all of them have stored that.
+ * Copies of data directories, like those in a backup of a machine. A node cannot tell from a restored copy that it was
+ * rolled back. Only its peers can, by remembering a higher count of its disk writes than the copy has
+ * (server/cluster/write-counts.ts). So a copy is restored only after every peer has stored such a higher count.
  */
 import type { MemberId } from '../../raft/contract/types.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../storage/directory/identity.ts';
@@ -23,7 +23,7 @@ export class DirectoryCopies {
     for (const node of this.#nodes) this.#copies.set(node, node.disk.snapshot());
   }
 
-  /** Returns null if there is no copy, or if not all other nodes could detect it. */
+  /** Returns the saved copy of the node's directory; null if there is none or a peer could not detect the rollback. */
   of(node: SimulatedNode): DiskImage | null {
     const copy = this.#copies.get(node);
     if (copy === undefined) return null;
@@ -35,7 +35,7 @@ export class DirectoryCopies {
   }
 }
 
-/** Returns null if there is no sound log. */
+/** Returns the count of disk writes that the image's state record stores; null if that record is missing or damaged. */
 function writesOf({ records }: DiskImage): number | null {
   const last = records.at(records.size - 1);
   const state = last === undefined ? null : stateOf(last);

@@ -1,6 +1,7 @@
 /**
- * Adds a time in which only a minority has faults. While many faults overlap, a majority is rarely healthy for long
- * enough to check that it serves (laws/service.ts). So half of the plans have such a time at the end of a round.
+ * Adds to a plan a period in which only a minority of the nodes has faults. While many faults overlap, a majority is
+ * rarely healthy for long enough to check that it serves clients (laws/service.ts). So half of the plans get such a
+ * period at the end of the fault phase of one round.
  */
 import type { RandomStream } from '../kernel/random.ts';
 import { drawHarm } from './draw-harm.ts';
@@ -19,7 +20,10 @@ const ABSENCES: readonly HarmKind[] = [
   'clock',
   'resets',
 ];
-/** In election timeouts: up to eight until all nodes serve, and two until earlier faults are over. */
+/**
+ * The length of the period with a healthy majority, in election timeouts: two for the effects of earlier faults to wear
+ * off, and up to eight until all healthy nodes must serve.
+ */
 const LASTS = 10;
 
 export function withAbsence(
@@ -29,11 +33,11 @@ export function withAbsence(
   { rounds, size, timing }: Pick<Plan, 'rounds' | 'size' | 'timing'>,
 ): readonly Fault[] {
   const kinds = all.filter((kind) => ABSENCES.includes(kind));
-  // In the first round the cluster is founded.
+  // Skip the first round, because the cluster is founded in it.
   const round = draws.pick(rounds.slice(1));
   if (kinds.length === 0 || draws.chance(50)) return faults;
   const overMs = Math.max(round.fromMs, round.calmFromMs - LASTS * timing.electionTimeoutMaxMs);
-  // The end of a fault restarts its node, so the next one begins after that.
+  // Begin the new faults 1 ms after the earlier ones end, because the end of a fault restarts its node.
   const atMs = overMs + 1;
   const forMs = round.calmFromMs - atMs;
   const whoms = ['leader', draws.below(size)] as const;
@@ -43,7 +47,7 @@ export function withAbsence(
   return [...faults.flatMap((fault) => overBy(overMs, fault, round)), ...absences];
 }
 
-/** Shortens faults that would continue, and removes those that would begin later. */
+/** Makes a fault of this round end by `endMs`. Drops the fault if it begins later or waits for an event. */
 function overBy(endMs: number, fault: Fault, { fromMs, calmFromMs }: Round): readonly Fault[] {
   if (fault.atMs < fromMs || fault.atMs >= calmFromMs) return [fault];
   if (fault.atMs >= endMs || waits(fault.harm)) return [];

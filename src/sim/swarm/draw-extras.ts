@@ -1,6 +1,6 @@
 /**
- * Kinds of faults that were added when many seeds were already recorded. Each has its own random stream and is added to
- * the other faults of a seed, so the rest of its history does not change. Recorded seeds run without them.
+ * Kinds of faults that were added after many regression seeds had been recorded. Each kind has its own random stream,
+ * so adding it does not change which other faults a seed draws. Recorded seeds run without these kinds.
  */
 import type { CoreTuning } from '../../server/contract/core-tuning.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
@@ -16,14 +16,17 @@ export const EXTRA_KINDS: readonly HarmKind[] = [
   'other version',
 ];
 
-/** The share of all seeds. */
+/** The percentage of seeds that get each extra kind of fault. */
 const PERCENT = 30;
-/** Lower, because no data is destroyed while members change, and most seeds should include that. */
+/**
+ * Kinds that fewer seeds get than `PERCENT`. No data is damaged while the membership changes, and most seeds should
+ * test damaged data.
+ */
 const PERCENT_OF: { readonly [kind in HarmKind]?: number } = { 'other members': 15, 'other version': 15 };
-/** Until then the cluster is founded. */
+/** Extra faults begin no earlier than this time in the run, to let the cluster be founded first. */
 const FOUNDED_MS = 3_000;
 
-/** If `wanted` is given, exactly these kinds are used. */
+/** Draws the faults of the extra kinds. If `wanted` is given, it selects the kinds; otherwise they are drawn too. */
 export function drawExtras(
   source: RandomSource,
   wanted: readonly HarmKind[] | undefined,
@@ -38,8 +41,9 @@ export function drawExtras(
 }
 
 /**
- * Limits of a node that is quickly overloaded: open requests, and bytes in the leader's log. They are at least as high
- * as the number of clients, so that each client has a share and modest ones must be served.
+ * Low limits, for open requests and for uncommitted bytes in the leader's log, with which a node is quickly overloaded.
+ * The request limits are at least the number of clients, so that each client has a share and a client with few requests
+ * must still be served.
  */
 const LITTLE: readonly Partial<CoreTuning>[] = [
   { openMin: 8, openAtFirst: 8, proposedBytesMax: 300 },
@@ -47,7 +51,9 @@ const LITTLE: readonly Partial<CoreTuning>[] = [
   { openMin: 10, openAtFirst: 12, proposedBytesMax: 2_000 },
 ];
 
-/** With floods there are crowds of clients, and nodes with low limits. */
+/**
+ * If the plan has a flood fault, draws the number of client crowds and lowers the nodes' limits so that they overload.
+ */
 export function drawCrowds(
   draws: RandomStream,
   faults: readonly Fault[],
@@ -64,10 +70,10 @@ function drawIn(
   size: number,
 ): readonly Fault[] {
   const leastMs = Math.max(fromMs, FOUNDED_MS);
-  // A fault that lasts until the calm begins early and has no others of its kind, because several would leave no
-  // majority.
+  // A broken transfer lasts until the fault phase of the round ends, so it begins in the first third of that phase.
+  // There is only one in each round, because several would leave no majority.
   const isLong = kind === 'broken transfer';
-  // An upgrade is early too, because the feature level rises ten seconds after it.
+  // An upgrade also begins in the first third, because the feature level rises only ten seconds after the upgrade.
   const isUpgrade = kind === 'other version';
   const spanMs = (calmFromMs - leastMs) / (isLong || isUpgrade ? 3 : 1);
   const several = (): number => (isUpgrade ? size : draws.between(1, 3));

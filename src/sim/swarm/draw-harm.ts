@@ -4,7 +4,7 @@ import { LEVELS } from '../../wire/versions.ts';
 import { SPARES } from './faults.ts';
 import type { Harm, HarmKind, Whom } from './faults.ts';
 
-/** That of an invented next version. */
+/** The feature level of a fictitious next software version, for simulating upgrades. */
 export const NEXT_LEVEL = LEVELS.max + 1;
 
 export function drawHarm(
@@ -124,7 +124,7 @@ function drawWhom(draws: RandomStream, size: number): Whom {
   return draws.chance(20) ? 'follower' : draws.below(size);
 }
 
-/** At least one node is in the group, and at least one outside. */
+/** Draws a subset of the node numbers, with at least one node inside and at least one outside. */
 function drawGroup(draws: RandomStream, size: number): readonly number[] {
   const all = Array.from({ length: size }, (_, i) => i);
   const group = all.filter(() => draws.chance(50));

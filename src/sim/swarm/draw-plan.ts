@@ -19,44 +19,44 @@ import { drawHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
 import type { Plan, Round, Timing } from './plan.ts';
 
 export interface PlanOptions {
-  /** @default drawn from 3 and 5 */
+  /** The number of founding nodes. @default drawn from 3 and 5 */
   readonly size?: number;
-  /** @default 120,000 */
+  /** The virtual time of all rounds together. @default 120,000 */
   readonly durationMs?: number;
   /**
-   * `light`: few requests and slow heartbeats, so that most of a run consists of faults and their effects; an hour of
-   * it costs a quarter. `heavy`: also requests with hundreds of keys, clients that do not read, and disks with little
-   * space (heavy-load.ts).
+   * The client load. `light`: few requests and slow heartbeats, so that most of a run consists of faults and their
+   * effects; it takes a quarter of the CPU time of `full`. `heavy`: also requests with a hundred keys, clients that do
+   * not read their sockets, and disks with little space (heavy-load.ts).
    * @default 'full': about 50 requests a second
    */
   readonly load?: 'full' | 'light' | 'heavy';
   /**
-   * `never` draws seeds as before there were snapshots, for recorded ones.
+   * `never` turns snapshots off, to reproduce seeds that were recorded before the simulator had snapshots.
    * @default 'often'
    */
   readonly snapshots?: 'often' | 'never';
   /**
-   * `every` adds bounded reads. `plain` uses linearizable and local reads only, for seeds that were recorded before
-   * there were others.
-   * @default 'every' in some seeds, unless there are no extras either
+   * The levels of reads. `every` adds reads with bounded staleness. `plain` uses only linearizable and local reads, to
+   * reproduce seeds that were recorded before there were bounded reads.
+   * @default 'every' in 30 % of the seeds; 'plain' if `extras` is 'never'
    */
   readonly reads?: 'every' | 'plain';
   /**
-   * `never` draws seeds as before there were watches, for recorded ones.
-   * @default 'often', unless there are no snapshots either
+   * `never` leaves out the watchers, to reproduce seeds that were recorded before the simulator had watches.
+   * @default 'often'; 'never' if `snapshots` is 'never'
    */
   readonly watches?: 'often' | 'never';
   /**
-   * `never` draws seeds as before there were locks, for recorded ones.
-   * @default 'often', unless there are no watches either
+   * `never` leaves out the lock clients, to reproduce seeds that were recorded before the simulator had locks.
+   * @default 'often'; 'never' if `watches` is 'never'
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` draws seeds as before there were the kinds of draw-extras.ts, for recorded ones.
-   * @default 'often', unless there are no locks either
+   * `never` leaves out the fault kinds of draw-extras.ts, to reproduce seeds that were recorded before them.
+   * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
-  /** @default all kinds */
+  /** The kinds of faults that the plan may contain. @default all kinds */
   readonly kinds?: readonly HarmKind[];
 }
 
@@ -75,10 +75,13 @@ const SLOW_TIMINGS: readonly Timing[] = [
   { heartbeatMs: 100, electionTimeoutMinMs: 400, electionTimeoutMaxMs: 1_000 },
   { heartbeatMs: 200, electionTimeoutMinMs: 800, electionTimeoutMaxMs: 1_600 },
 ];
-/** Under a light load there are this many times fewer requests. */
+/** Under a light load, clients pause this many times longer between requests. */
 const LIGHT = 8;
 
-/** All invariants of the core examine the whole tail after every step, so they are used only if that is short. */
+/**
+ * The core settings from which a plan draws. `checkInvariants: 'all'` scans all log entries in memory after every step,
+ * so it is combined only with a small `tailBytesMax`.
+ */
 const TUNINGS: readonly Partial<CoreTuning>[] = [
   {},
   { tailBytesMax: 2_048, stepsPerTurn: 1, checkInvariants: 'all' },
@@ -88,7 +91,7 @@ const TUNINGS: readonly Partial<CoreTuning>[] = [
 
 const PAGES: readonly Partial<NodeLimits>[] = [{}, { pageRecordsMax: 4, pageBytesMax: 100 }];
 
-/** Replaces the limit of 10,000. Some clients leave sessions behind, so that others get none. */
+/** Session limits from which a plan draws: the default of 10,000, or so few that some clients get no session. */
 const FEW_SESSIONS: readonly Partial<SessionLimits>[] = [{}, { sessionsMax: 8 }, { sessionsMax: 5 }];
 
 const WATCHERS = 2;
@@ -96,7 +99,7 @@ const WATCHERS = 2;
 const EVERY_LEVEL_PERCENT = 30;
 
 const NO_SNAPSHOTS = Number.MAX_SAFE_INTEGER;
-/** A request creates an entry of about 100 bytes. So there is a snapshot every few seconds, or a few in a run. */
+/** The log sizes that trigger a snapshot. An entry has about 100 bytes, so snapshots are frequent in every run. */
 const SNAPSHOT_LOG_BYTES: readonly number[] = [1_000, 3_000, 10_000];
 
 export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
@@ -148,7 +151,7 @@ function roundsOf(durationMs: number): readonly Round[] {
   }));
 }
 
-/** A node can be left behind only if the log is compacted. */
+/** Returns the kinds of faults that the options allow. 'left behind' needs log compaction, and therefore snapshots. */
 function kindsFor({ snapshots, load, kinds: wanted }: PlanOptions): readonly HarmKind[] {
   const all = (wanted ?? HARM_KINDS).filter((kind) => !EXTRA_KINDS.includes(kind));
   if (wanted !== undefined) return all;
@@ -172,7 +175,7 @@ function drawFaults(
   const lastsMs = draws.pick([300, 2_000, 8_000]);
   const faults: Fault[] = [];
   for (const [i, { fromMs, calmFromMs }] of rounds.entries()) {
-    // Usually the cluster is founded before the first fault.
+    // In 60 % of the plans, the first fault waits 3 s so that the cluster can be founded undisturbed.
     const startMs = i === 0 && draws.chance(60) ? fromMs + 3_000 : fromMs;
     if (startMs === 0) faults.push(...drawFounding(draws, kinds, size));
     for (
@@ -182,7 +185,8 @@ function drawFaults(
     ) {
       faults.push({
         atMs,
-        // Clogged messages arrive at their drawn time, so a clog must end with the faults.
+        // Cut the fault off at the end of the fault phase. A clog could not be ended early, because the arrival times
+        // of its messages are fixed when they are sent.
         forMs: Math.min(1 + draws.below(lastsMs * 2), calmFromMs - atMs),
         harm: drawHarm(draws.pick(kinds), draws, size),
       });
@@ -202,10 +206,7 @@ const FOUNDING_KINDS: ReadonlySet<HarmKind> = new Set<HarmKind>([
   'failing disk',
 ]);
 
-/**
- * A cluster is founded once, in the first milliseconds. So faults that are to affect this must come then, mostly
- * together.
- */
+/** Draws several faults in the first 400 ms of a run, so that they hit the founding of the cluster, often together. */
 function drawFounding(draws: RandomStream, all: readonly HarmKind[], size: number): readonly Fault[] {
   const kinds = all.filter((kind) => FOUNDING_KINDS.has(kind));
   if (kinds.length === 0) return [];
@@ -213,7 +214,7 @@ function drawFounding(draws: RandomStream, all: readonly HarmKind[], size: numbe
     const kind = draws.pick(kinds);
     const whom = draws.below(size);
     const forMs = draws.between(1, 400);
-    // From the first step on, because there are only a few.
+    // 'crash at step' is armed at time 0, because founding has only a few disk operations.
     const death = draws.pick(['kill', 'power cut'] as const);
     if (kind === 'crash at step')
       return { atMs: 0, forMs, harm: { kind, whom, death, steps: draws.between(1, 20) } };

@@ -7,20 +7,21 @@ import type { Death } from '../node/simulated-node.ts';
 export const SPARES = 2;
 
 /**
- * The number of a node from 0 on, additional ones last. `leader` and `follower` are determined when the fault begins.
+ * The node that a fault targets: its number from 0 on, with the spare nodes last, or its role when the fault begins.
  */
 export type Whom = number | 'leader' | 'follower';
 
 export type Harm =
   | { readonly kind: 'crash'; readonly whom: Whom; readonly death: Death }
   /**
-   * Crashes at the n-th step of a durable operation from now: before it, during it, or after it but before it is
-   * acknowledged.
+   * Crashes the node when its disk has reported `steps` more stages of durable operations: before a write, during it,
+   * or after it but before its acknowledgement.
    */
   | { readonly kind: 'crash at step'; readonly whom: Whom; readonly death: Death; readonly steps: number }
   /**
-   * Until the calm, ends every node that truncates its log, after this many steps of durable operations. First the
-   * leader is isolated from the other nodes, so that it writes entries that must be truncated.
+   * Until the fault phase of the round ends, crashes every node that truncates its log, `steps` stages of disk
+   * operations after the truncation begins. First the leader is isolated, so that it writes entries that must be
+   * truncated.
    */
   | {
       readonly kind: 'crash in truncation';
@@ -33,13 +34,13 @@ export type Harm =
   | { readonly kind: 'left behind'; readonly whom: Whom; readonly death: Death }
   | { readonly kind: 'stop'; readonly whom: Whom }
   | { readonly kind: 'sleep'; readonly whom: Whom }
-  /** Two groups that cannot communicate. Clients are connected to the first. */
+  /** Cuts `group` off from the other nodes. With `clientsToo`, the first two clients cannot reach `group` either. */
   | { readonly kind: 'partition'; readonly group: readonly number[]; readonly clientsToo: boolean }
   | { readonly kind: 'isolate'; readonly whom: Whom; readonly way: 'both' | 'in' | 'out' }
   /**
-   * The leader is isolated from the other nodes but not from its clients, and its slow clock makes it lead for longer.
-   * `companions` other nodes, too few for a majority, are isolated with it. Its disk is slow for a while before, so
-   * that some of its messages were already sent while the write is in progress.
+   * The leader is isolated from its peers but not from its clients, and its clock runs at `rate`, so it steps down
+   * late. `companions` other nodes, too few for a majority, are isolated with it. For `slowMs` before the isolation its
+   * disk is already slow, so that it has sent entries that it is still writing.
    */
   | {
       readonly kind: 'stale leader';
@@ -48,23 +49,23 @@ export type Harm =
       readonly slowMs: number;
       readonly companions: number;
     }
-  /** The groups are connected to the bridge but not to each other. */
+  /** `group` and the other nodes cannot reach each other, but all can reach the node `bridge`. */
   | { readonly kind: 'bridge'; readonly bridge: number; readonly group: readonly number[] }
-  /** Each node is connected to its two neighbours. */
+  /** Each node can reach only its two neighbours in a ring. */
   | { readonly kind: 'ring' }
-  /** Any directed pairs of nodes are blocked. */
+  /** Blocks the listed links, each given as [from, to] in node numbers, in that direction only. */
   | { readonly kind: 'one-way'; readonly pairs: readonly (readonly [number, number])[] }
   /** On these one-way links messages keep their order, but arrive up to `lateMs` later. */
   | {
       readonly kind: 'slow links';
       readonly pairs: readonly (readonly [number, number])[];
       readonly lateMs: number;
-      /** Includes requests of clients. Then a copy may arrive long after its client has sent the request elsewhere. */
+      /** If true, requests of clients are delayed too, so one may arrive long after its retry at another node. */
       readonly clientsToo: boolean;
     }
   /**
-   * The leader's messages to some nodes arrive later and later. Then it is stopped and transfers leadership, so that
-   * its last messages arrive after those of its successor.
+   * The leader's messages to the nodes in `group` get a growing delay. Then the leader is stopped and transfers
+   * leadership, so that its last messages arrive after those of its successor.
    */
   | {
       readonly kind: 'late farewell';
@@ -91,25 +92,25 @@ export type Harm =
   | { readonly kind: 'failing disk'; readonly whom: Whom; readonly faults: Partial<DiskFaults> }
   | { readonly kind: 'clock'; readonly whom: Whom; readonly rate: number }
   | { readonly kind: 'clock jump'; readonly whom: Whom; readonly aheadMs: number }
-  /** Damages stored data while the node is down. The node may not recover by itself. Never affects a majority. */
+  /** Kills the node and damages its stored data. The node may need its peers to recover. Never affects a majority. */
   | {
       readonly kind: 'damage';
       readonly whom: Whom;
       readonly damage: Damage;
       /**
-       * `after a promise` waits, until the calm, for a batch that ends with a term or a vote. `before the watermark`
-       * waits for entries that the watermark does not cover yet.
+       * When the damage strikes. `after a promise` waits until the last batch is a term or vote that the watermark
+       * covers. `before the watermark` waits for entries that the watermark does not cover yet.
        */
       readonly moment: 'at once' | 'after a promise' | 'before the watermark';
     }
   /**
-   * The disk has reported syncs that it did not make. At the n-th step of a durable operation the power fails, and the
-   * end of the log is lost: this many batches more than may be missing without notice. Never affects a majority.
+   * Simulates a disk that reported syncs without making them. After `steps` stages of disk operations the power fails,
+   * and the end of the log is lost: `beyond` more batches than can be lost undetected. Never affects a majority.
    */
   | { readonly kind: 'lying disk'; readonly whom: Whom; readonly steps: number; readonly beyond: number }
   /**
-   * Until the calm: a node is left behind, as above. After its restart, the sender or receiver of every snapshot is
-   * killed or stopped again and again.
+   * The node stays down until it needs a snapshot. From then until the fault phase of the round ends, the sender or the
+   * receiver of every snapshot is killed or stopped in the middle of the transfer.
    */
   | {
       readonly kind: 'broken transfer';
@@ -119,30 +120,32 @@ export type Harm =
       readonly chunks: number;
       readonly downMs: number;
     }
-  /** Crowds of clients send requests at the same time, at this interval: more than the nodes accept. */
+  /** Every `everyMs`, many clients send requests at the same moment: more than the nodes accept. */
   | { readonly kind: 'flood'; readonly everyMs: number }
-  /** These clients stay connected but read nothing. `places` numbers the clients first, then the watchers. */
+  /**
+   * The listed clients stay connected but receive nothing. `places` are indexes into the clients, then the watchers.
+   */
   | { readonly kind: 'deaf clients'; readonly places: readonly number[] }
-  /** The disk of the node, and those of `others` more, report this share of their reserve as free. */
+  /** The disks of the node and of `companions` other nodes report only `share` times their reserve as free space. */
   | {
       readonly kind: 'short disk';
       readonly whom: Whom;
       readonly companions: number;
       readonly share: number;
     }
-  /** A member is removed, or another node is added. This is not a fault, and happens during others. */
+  /** Removes the node from the cluster if it is a member, and adds it otherwise, while other faults go on. */
   | { readonly kind: 'other members'; readonly whom: Whom }
-  /** The node is killed and starts as another version, which supports the feature levels up to this one. */
+  /** The node is killed and restarts as another software version, which supports feature levels up to `levelMax`. */
   | { readonly kind: 'other version'; readonly whom: Whom; readonly levelMax: number }
-  /** The node's directory is replaced by a copy: of its own from the last calm, or of another node's. */
+  /** The node's directory is replaced by an older copy of itself, taken when faults last ended, or by a peer's. */
   | { readonly kind: 'copied directory'; readonly whom: Whom; readonly of: 'itself' | 'another' };
 
 export type HarmKind = Harm['kind'];
 
 export interface Fault {
-  /** From the start of the run. */
+  /** When the fault begins, in milliseconds from the start of the run. */
   readonly atMs: number;
-  /** The duration, or how long an ended node stays down. */
+  /** How long the fault lasts; for a crash or a stop, how long the node stays down. */
   readonly forMs: number;
   readonly harm: Harm;
 }

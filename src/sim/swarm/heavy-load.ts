@@ -1,18 +1,20 @@
-/** Adds a heavy load to a plan: large requests to nodes that are slow and have little room. */
+/** Adds a heavy load to a plan: large requests to nodes that are slow and have little disk space. */
 import type { RandomStream } from '../kernel/random.ts';
 import type { HarmKind } from './faults.ts';
 
-/** For disks that report their free space; most do not (simulated-node.ts). */
+/**
+ * The disk reserve of every simulated node. It matters only under a heavy load, where disks report their free space.
+ */
 export const DISK_RESERVE_BYTES = 1_000_000;
 
 export interface HeavyLoad {
-  /** Machines with a client that sends requests for a hundred keys. */
+  /** The number of client machines that also send large requests, with about a hundred keys each. */
   readonly haulers: number;
-  /** The duration of a node's turn. Work that needs many turns then delays other requests. */
+  /** How long one turn of a node's event loop takes. Work that needs many turns then delays other requests. */
   readonly turnMs: number;
-  /** Multiplies the size of messages to clients, so that a few are too many for a client that does not read. */
+  /** Multiplies the size of frames to clients, so that a few frames fill the send buffer of a client that stalls. */
   readonly socketScale: number;
-  /** The free space of every disk; null if it is unknown and not watched. */
+  /** The free space that every disk reports; null if disks do not report it. */
   readonly freeBytes: number | null;
   readonly snapshotChunkBytes: number;
 }
@@ -25,7 +27,7 @@ export const NOT_HEAVY: HeavyLoad = {
   snapshotChunkBytes: 2_048,
 };
 
-/** These kinds have no effect under another load. */
+/** The kinds of faults that have an effect only under a heavy load. */
 export const HEAVY_KINDS: readonly HarmKind[] = ['deaf clients', 'short disk'];
 
 export function drawHeavyLoad(draws: RandomStream): HeavyLoad {

@@ -22,15 +22,15 @@ export interface Committed {
 
 export interface Story {
   readonly history: History;
-  /** From the first entry on. */
+  /** All committed entries, from index 1 on. */
   readonly committed: readonly Committed[];
   readonly nodes: readonly SimulatedNode[];
-  /** The times without faults and without effects of earlier ones. */
+  /** The periods without faults and without after-effects of earlier faults. */
   readonly calm: readonly Calm[];
   readonly watchers: readonly WatchStory[];
 }
 
-/** A watch gets a change as soon as its node has applied it. */
+/** A watcher must have received every change that was committed at least this long before the end of the run. */
 const TOLD_WITHIN_MS = 3_000;
 
 export interface Calm {
@@ -38,7 +38,9 @@ export interface Calm {
   readonly untilMs: number;
 }
 
-/** Returns statistics about leases. @throws LawBroken */
+/**
+ * Runs the final checks: linearizability, replicas, watches, lease expiry. Returns lease statistics. @throws LawBroken
+ */
 export function judgeRun(
   plan: Plan,
   { history, committed, nodes, calm, watchers }: Story,

@@ -2,7 +2,7 @@
 import { LawBroken } from '../laws/law.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 
-/** Call this after all leases were abandoned and should have ended long ago, while the cluster had no faults. */
+/** Checks that no node has a lease left. Call this long after the last renewal and the last fault. */
 export function allLeasesEnded(nodes: readonly SimulatedNode[], nowMs: number): void {
   for (const { id, running } of nodes) {
     const left = running?.core?.machine.leaseCount ?? 0;

@@ -15,7 +15,7 @@ const ALL_TICKETS: ScanQuery = {
   countOnly: false,
 };
 
-/** Call this after all leases have ended. @throws LawBroken */
+/** Checks the protected counter and that no lock ticket is left. Call this after all leases ended. @throws LawBroken */
 export function locksAreFree(nodes: readonly SimulatedNode[], book: LockBook): void {
   for (const { running } of nodes) {
     const machine = running?.core?.machine;

@@ -7,14 +7,14 @@ import type { SimulatedNode } from '../node/simulated-node.ts';
 import type { Plan } from './plan.ts';
 
 /**
- * A node asks to join every second, replaces another directory that has been away for five seconds, and after catching
- * up is checked twice, half a second apart.
+ * The time allowed for a node to join as a voter. The node asks to join every second, can replace its former member
+ * once that has been away for five seconds, and after catching up is checked twice, half a second apart.
  */
 const STEPS_MS = 10_000;
 
 /**
- * Returns how long a change that began during faults may continue after them. A leader must be elected, and perhaps
- * another one if the first is removed.
+ * Returns for how many milliseconds a membership change may continue after the faults have ended. This includes two
+ * elections, because the change may remove the first leader.
  */
 export function changesLastMs(
   { spares, timing }: Pick<Plan, 'spares' | 'timing'>,
@@ -23,7 +23,7 @@ export function changesLastMs(
   return spares === 0 && !areDamaged ? 0 : STEPS_MS + 8 * timing.electionTimeoutMaxMs;
 }
 
-/** `committed` is the last committed membership; null stands for the founders. */
+/** Returns the nodes that are members of `committed`, the last committed membership; the founders if it is null. */
 export function presentIn(
   committed: Membership | null,
   nodes: readonly SimulatedNode[],
@@ -34,7 +34,7 @@ export function presentIn(
   return nodes.filter(({ id }) => members.includes(id));
 }
 
-/** @throws LawBroken */
+/** Checks that the last committed membership is not joint and has no learners left. @throws LawBroken */
 export function changesAreOver(committed: Membership | null, nowMs: number): void {
   if (committed === null || committed.outgoing.length + committed.learners.length === 0) return;
   const { voters, outgoing, learners } = committed;

@@ -19,12 +19,15 @@ export function withFaults(plan: Plan, places: readonly number[]): Plan {
 }
 
 export interface Minimal {
-  /** Positions in the plan's list of faults. */
+  /** The faults that are needed to break the law, as indexes into the plan's list of faults. */
   readonly places: readonly number[];
   readonly runs: number;
 }
 
-/** Makes at most `runsMax` runs, and returns the best result so far. `run` must reject with the broken law. */
+/**
+ * Returns the smallest set of the plan's faults, found within `runsMax` runs, with which a run still fails with
+ * `breach` (a result of `breachOf`). `run` must reject when a law is broken.
+ */
 export async function minimise(
   plan: Plan,
   breach: string,
@@ -58,7 +61,7 @@ export async function minimise(
   return { places, runs };
 }
 
-/** Divides the list into parts, and returns it without each of them. */
+/** Splits the list into `parts` chunks, and returns for each chunk the list without that chunk. */
 function without(places: readonly number[], parts: number): readonly (readonly number[])[] {
   const size = Math.ceil(places.length / parts);
   return Array.from({ length: Math.ceil(places.length / size) }, (_, part) =>

@@ -9,17 +9,20 @@ import { LawBroken } from '../laws/law.ts';
 import type { Observation } from '../laws/law.ts';
 import type { SimulatedNode } from '../node/simulated-node.ts';
 
-/** Errors of a version that does not support the level of its cluster. */
+/** The errors with which a node exits if its software version does not support the cluster's feature level. */
 const TOO_OLD: ReadonlySet<string> = new Set(['FORMAT_UNSUPPORTED', 'PROTOCOL_MISMATCH']);
-/** A leader with a slow clock may notice late that a member was replaced by an old version. */
+/**
+ * A member counts as supporting a feature level for this long after it was downgraded, because a leader with a slow
+ * clock may notice the downgrade late.
+ */
 const UNNOTICED_MS = 20_000;
 
 export class MixedVersions {
   readonly #nodes: readonly SimulatedNode[];
   readonly #members: () => readonly SimulatedNode[];
-  /** The level of the last committed membership. */
+  /** The feature level of the last committed membership. */
   #level = FIRST_LEVEL;
-  /** The terms that have appended a higher level, with the members that did not support it then. */
+  /** For each term whose leader has appended a higher feature level: that level, and the members that lacked it. */
   readonly #raised = new Map<Term, { readonly level: number; readonly without: readonly SimulatedNode[] }>();
 
   constructor(nodes: readonly SimulatedNode[], members: () => readonly SimulatedNode[]) {
@@ -27,7 +30,7 @@ export class MixedVersions {
     this.#members = members;
   }
 
-  /** @throws LawBroken */
+  /** Checks that a higher feature level is committed only if all members supported it. @throws LawBroken */
   observe(observation: Observation, nowMs: number): void {
     if (observation.type === 'persist') this.#persisted(observation.write.append, nowMs);
     if (observation.type === 'applied') this.#applied(observation.entry, nowMs);
@@ -52,7 +55,7 @@ export class MixedVersions {
     throw new LawBroken('a feature level has the support of all members', node.member, nowMs, sentence);
   }
 
-  /** Whether the process ended because its version is too old. Then the next one is newer. */
+  /** Returns whether the node exited because its version is too old. If so, upgrades the node for its next start. */
   excuses(node: SimulatedNode, code: string): boolean {
     const highest = Math.max(this.#level, ...[...this.#raised.values()].map(({ level }) => level));
     if (!TOO_OLD.has(code) || node.levels.max >= highest) return false;
@@ -60,7 +63,7 @@ export class MixedVersions {
     return true;
   }
 
-  /** Ends the processes that the cluster refuses, before everything has to work again. */
+  /** Upgrades and kills each node whose version is too old for the cluster. Call this when the faults end. */
   upgradeRefused(): void {
     for (const node of this.#nodes) {
       if (node.levels.max >= this.#level) continue;

@@ -1,4 +1,4 @@
-/** Applies a schedule of faults, and ends all of them when a calm begins. Counts the faults that had an effect. */
+/** Applies the faults of a plan, and ends them all when a fault-free phase begins. Counts those that had an effect. */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { SOUND_DISK } from '../disk/index.ts';
 import type { Damage } from '../disk/index.ts';
@@ -11,7 +11,7 @@ import * as effects from './harm-effects.ts';
 import { setWeather } from './set-weather.ts';
 import type { Victims } from './victims.ts';
 
-/** A node that stops gives its clients 3 s to disconnect, and is started again half a second later. */
+/** The longest time until a stopping node runs again: 3 s for its clients to disconnect, then 0.5 s to the restart. */
 const STOP_MS_MAX = 4_000;
 const LOOK_EVERY_MS = 50;
 
@@ -20,7 +20,9 @@ export class Nemesis {
   readonly #copies: DirectoryCopies;
   readonly #active = new Set<Active>();
   readonly #counts = new Map<HarmKind, number>();
-  /** Slow syncs and late frames in progress keep their drawn duration. */
+  /**
+   * Until this time, ended faults may still have effects, such as slow syncs and delayed frames that are in progress.
+   */
   #slowUntilMs = 0;
 
   constructor(victims: Victims) {
@@ -64,8 +66,8 @@ export class Nemesis {
   }
 
   /**
-   * Ends all faults: resumes paused nodes and starts stopped ones. Returns in how many milliseconds their effects are
-   * over.
+   * Ends all faults, resumes paused nodes and starts stopped ones. Returns for how many more milliseconds the effects
+   * of the faults may last.
    */
   calm(): number {
     for (const active of this.#active) this.#end(active);
@@ -79,7 +81,9 @@ export class Nemesis {
     return Math.max(isStopping ? STOP_MS_MAX : 0, this.#slowUntilMs - this.#victims.kernel.now());
   }
 
-  /** Applies a fault to one node. Returns false if it is not possible. */
+  /**
+   * Applies a fault to its target node. Returns false if that is not possible, for example because the node is down.
+   */
   #strike(node: SimulatedNode, active: Active): boolean {
     const { harm, forMs } = active.fault;
     switch (harm.kind) {
@@ -93,7 +97,7 @@ export class Nemesis {
         return this.#crash(node, harm.death);
       }
       case 'broken transfer':
-        // The handlers of a fault that does not begin would never be cancelled.
+        // Give up before registering handlers: those of a fault that never becomes active would never be removed.
         if (!node.isRunning) return false;
         active.watches.push(...breakTransfers(harm, this.#victims));
         this.#waitUntilBehind(active, lastIndexOf(node), () => this.#victims.revive(node));
@@ -195,7 +199,7 @@ export class Nemesis {
 
   #replaceByCopy(node: SimulatedNode, of: 'itself' | 'another'): boolean {
     const { nodes, mayDestroy, putBack } = this.#victims;
-    // A node that runs, because the directory of another one might itself be a copy.
+    // Copy only from a running node, because the directory of a stopped node might itself be a foreign copy.
     const other = nodes.find((each) => each !== node && each.isRunning);
     const copy = of === 'itself' ? this.#copies.of(node) : (other?.disk.snapshot() ?? null);
     if (copy === null || !mayDestroy(node)) return false;
@@ -236,7 +240,7 @@ export class Nemesis {
     });
   }
 
-  /** Does nothing if the fault has ended by then. */
+  /** Runs the task after `afterMs`, unless the fault has ended by then. */
   #after(active: Active, afterMs: number, task: () => void): void {
     this.#victims.kernel.schedule(afterMs, () => {
       if (this.#active.has(active)) task();

@@ -15,36 +15,36 @@ export interface Timing {
 
 export interface Plan extends HeavyLoad {
   readonly seed: number;
-  /** The number of founders. */
+  /** The number of nodes that found the cluster. */
   readonly size: number;
-  /** Additional nodes, which can be added later. */
+  /** The number of spare nodes, which can be added to the cluster during the run. */
   readonly spares: number;
   readonly timing: Timing;
-  /** The number of machines, each with a few clients. */
+  /** The number of client machines. Each runs a few clients. */
   readonly clients: number;
   /** The number of watchers, each on its own machine. */
   readonly watchers: number;
-  /** Machines with many clients that send requests at the same time in a flood. */
+  /** The number of machines with many clients that all send requests at once during a flood fault. */
   readonly crowds: number;
-  /** Whether some clients use a lock, and one writes without it. */
+  /** Whether the run has clients that use a lock, and one client that tries to write without holding it. */
   readonly locks: boolean;
   readonly thinkMsMax: number;
   readonly climate: Climate;
-  /** Small windows fill quickly, and a short tail of entries in memory makes the node read from disk. */
+  /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */
   readonly coreTuning: Partial<CoreTuning>;
-  /** Limits for scans and for watch messages. With small ones clients must join parts that belong together. */
+  /** Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split results. */
   readonly pages: Partial<NodeLimits>;
-  /** With few sessions some clients get none, and with few stored replies clients must wait. */
+  /** Limits of sessions. With a low `sessionsMax`, some clients get no session. */
   readonly sessionLimits: SessionLimits;
-  /** Small, so that nodes make snapshots all the time and compact their log. */
+  /** The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their logs. */
   readonly snapshotLogBytes: number;
-  /** The levels of most reads; if empty, only linearizable and local ones are used. */
+  /** The consistency levels from which most reads draw theirs; if empty, all reads are linearizable or local. */
   readonly readLevels: readonly WantedLevel[];
   readonly rounds: readonly Round[];
   readonly faults: readonly Fault[];
 }
 
-/** A time with faults, followed by a calm in which everything must recover. */
+/** One part of a run: a fault phase until `calmFromMs`, then a fault-free phase in which the cluster must recover. */
 export interface Round {
   readonly fromMs: number;
   readonly calmFromMs: number;

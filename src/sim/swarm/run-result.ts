@@ -4,7 +4,7 @@ import type { History } from '../linearizability/index.ts';
 
 export interface RunResult {
   readonly seed: number;
-  /** Two runs of one plan have the same hash. */
+  /** A hash of the run's network traffic. Two runs of one plan have the same hash. */
   readonly hash: string;
   readonly simulatedMs: number;
   readonly events: number;
@@ -24,9 +24,9 @@ export interface RunResult {
 }
 
 export interface LockFigures {
-  /** The number of tokens that clients held. */
+  /** The number of different fencing tokens that were granted to clients. */
   readonly grants: number;
-  /** Writes of lock holders that were refused because their token was stale. */
+  /** The number of writes of lock holders that were refused because their token was stale. */
   readonly refusals: number;
 }
 

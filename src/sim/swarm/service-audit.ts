@@ -13,7 +13,7 @@ export interface AuditedCluster extends ClientWorld {
   readonly nodes: readonly SimulatedNode[];
   /** The address of every node as `host:port`, in order. */
   readonly endpoints: readonly string[];
-  /** Whether a fault affects the node or the network as a whole. Blocked connections are taken from the network. */
+  /** Whether a fault affects the node or the whole network. Blocked links do not count; they are checked separately. */
   isAiling(this: void, node: SimulatedNode): boolean;
 }
 
@@ -22,11 +22,11 @@ export class ServiceAudit {
   readonly #service: Service;
   readonly #withinMs: number;
   readonly #probers: ReadonlyMap<SimulatedNode, Prober>;
-  /** The processes that are healthy. A restarted one begins anew. */
+  /** The processes of the current healthy majority. Processes are compared so that a restart resets the deadlines. */
   #well: readonly SimulatedNode['running'][] = [];
   #isOver = false;
 
-  /** A node must serve within the time in which clients must see progress. */
+  /** Each healthy node must answer a probe within `progressWithinMs`, the deadline of the liveness law. */
   constructor(cluster: AuditedCluster, recording: Recording, { progressWithinMs }: LivenessOptions) {
     this.#cluster = cluster;
     this.#withinMs = progressWithinMs;
@@ -39,7 +39,7 @@ export class ServiceAudit {
     );
   }
 
-  /** Call this whenever a fault begins or ends. */
+  /** Determines the healthy majority again. Call this whenever a fault begins or ends. */
   look(): void {
     if (this.#isOver) return;
     const { nodes, network, isAiling } = this.#cluster;
@@ -55,7 +55,10 @@ export class ServiceAudit {
     );
   }
 
-  /** Call this regularly. @throws LawBroken */
+  /**
+   * Checks that healthy nodes have answered in time and sends the probes that are due. Call it regularly.
+   * @throws LawBroken
+   */
   check(): void {
     this.look();
     const nowMs = this.#cluster.kernel.now();
@@ -64,14 +67,14 @@ export class ServiceAudit {
     for (const [node, prober] of this.#probers) if (due.includes(node.id)) this.#probe(node, prober);
   }
 
-  /** There have been no faults for long, so the members are checked once more. */
+  /** Sends a final probe to every member. Call this at the end of a run, long after the last fault. */
   healed(members: readonly SimulatedNode[]): void {
     this.#isOver = true;
     this.#service.healed(members.map(({ id }) => id));
     this.check();
   }
 
-  /** @throws LawBroken */
+  /** Checks that every member has answered its final probe. @throws LawBroken */
   allServe(): void {
     this.#service.checkAll(this.#cluster.kernel.now());
   }

@@ -5,7 +5,7 @@ import { blockedPairs, latePairs } from './blocked-pairs.ts';
 import type { Hosts } from './blocked-pairs.ts';
 import { answersLost, lateCopies } from './harm-effects.ts';
 
-/** `climate` has the normal delays and losses. */
+/** Applies all active faults to the network. `climate` has the delays and losses for when no fault overrides them. */
 export function setWeather(
   weather: Weather,
   active: readonly Active[],

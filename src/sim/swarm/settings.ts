@@ -7,9 +7,9 @@ import type { Plan } from './plan.ts';
 
 const CLIENT_PORT = 7400;
 const PEER_PORT = 7401;
-/** So little that leaders compact history a few times in a run. */
+/** History retention. It is so short that leaders compact the history several times in a run. */
 const HISTORY = { keptMs: 3_600_000, keptRevisions: 200 };
-/** So small that most values are outside of memory most of the time. */
+/** The memory for values. It is so small that most values are in the scratch file most of the time. */
 const MEMORY_BUDGET_BYTES = 512;
 
 export function hostsOf({ size, spares, clients, watchers }: Plan): Hosts {
@@ -28,7 +28,7 @@ export function settingsOf(plan: Plan): readonly NodeSettings[] {
     id,
     dataDir: `/data/${id}`,
     clusterName: 'simulated',
-    // An additional node must be able to ask the leader, which may be another additional one.
+    // A spare node gets all nodes as peers, because the leader that it must ask to join may be another spare node.
     peers: place < plan.size ? founders : all,
     join: place >= plan.size,
     clientListen: { host: id, port: CLIENT_PORT },

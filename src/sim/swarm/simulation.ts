@@ -41,17 +41,17 @@ import { countsOf } from './run-result.ts';
 import type { RunResult } from './run-result.ts';
 
 export interface RunOptions {
-  /** Gets every line of the trace. This is slow. */
+  /** Called with every line of a human-readable trace. Setting it slows the run down. */
   readonly note?: (line: string) => void;
 }
 
-/** Rejects with LawBroken, or with an error of the product. */
+/** Runs one simulation. Rejects with LawBroken, or with an error that a node or the SDK has thrown. */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const simulation = new Simulation(plan, options);
   return await watchRejections(simulation.kernel, () => simulation.run());
 }
 
-/** A supervisor restarts a process that has ended by itself. */
+/** The delay after which the simulator, like a supervisor, restarts a process that has exited. */
 const RESTART_MS = 500;
 const CHECK_EVERY_MS = 250;
 
@@ -89,7 +89,7 @@ class Simulation {
   };
   #refused = 0;
   #calm = false;
-  /** Counts the times with faults. */
+  /** The number of fault phases so far. A delayed check uses it to detect that a new fault phase has begun. */
   #troubles = 0;
   #settledAtMs = 0;
   readonly #calms: Calm[] = [];
@@ -135,7 +135,8 @@ class Simulation {
     });
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
     this.#crew = crewOf(plan, this, endpoints, this.#locks, this.#recording);
-    // While members change, the majority changes too. So the nodes are checked at the end.
+    // In a plan with spare nodes the majority keeps changing. So all nodes count as unhealthy during such a run, and
+    // are probed only at its end.
     const isAiling = (node: SimulatedNode): boolean =>
       plan.spares > 0 ||
       !this.#damaged.areFounded ||
@@ -212,7 +213,7 @@ class Simulation {
     if (type === 'started') this.#damaged.started(node);
   }
 
-  /** A process has ended by itself. */
+  /** Handles the exit of a process: restarts it if a fault explains the exit, and otherwise fails the run. */
   ended(node: SimulatedNode, error: QuorateError | null): void {
     if (error === null) {
       if (this.#calm) this.#reviveSoon(node);
@@ -271,7 +272,9 @@ class Simulation {
     });
   }
 
-  /** Waits until every request is answered and all nodes have the same state. */
+  /**
+   * Stops the clients, waits until all requests have ended and the nodes have converged, and checks the final state.
+   */
   async #settle(): Promise<void> {
     await this.kernel.run(Math.max(this.kernel.now(), this.#settledAtMs));
     for (const worker of this.#workers()) worker.rest();

@@ -1,6 +1,6 @@
 /**
- * An unhandled rejection ends a process of Node.js. Here it ends the run with a named error. Only one run at a time is
- * possible in a process.
+ * Calls `run` and turns any unhandled promise rejection, which would end a real Node.js process, into a broken law. The
+ * handler is global, so only one simulation can run at a time in a process.
  */
 import type { Kernel } from '../kernel/kernel.ts';
 import { LawBroken } from '../laws/law.ts';

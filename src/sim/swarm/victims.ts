@@ -1,4 +1,4 @@
-/** What faults act on. */
+/** The parts of the simulation that the fault injector (`Nemesis`) acts on. */
 import type { MemberId } from '../../raft/contract/types.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { Network } from '../network/network.ts';
@@ -15,16 +15,16 @@ export interface Victims {
   readonly climate: Climate;
   note(this: void, line: () => string): void;
   /**
-   * Whether the data of this node may be destroyed: never that of a majority. After it has returned true, the node may
-   * not recover by itself.
+   * Returns whether this node's data may be damaged now; never true for a majority. If true, the node is recorded as
+   * damaged, and its refusal to open its directory is no longer an error.
    */
   mayDestroy(this: void, node: SimulatedNode): boolean;
-  /** From now on the node runs on an older copy of its directory. */
+  /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
   putBack(this: void, node: SimulatedNode, member: MemberId): void;
-  /** Starts the node, unless it cannot recover. */
+  /** Starts the node unless it is running. */
   revive(this: void, node: SimulatedNode): void;
-  /** Sets how often crowds send requests; null stops them. */
+  /** Sets the interval at which the crowds of clients send their requests; null stops them. */
   flood(this: void, everyMs: number | null): void;
-  /** A fault has begun or ended. */
+  /** Called whenever a fault has begun or ended. */
   changed(this: void): void;
 }

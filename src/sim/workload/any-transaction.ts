@@ -1,6 +1,7 @@
 /**
- * Draws transactions step by step: conditions of every kind on existing and missing keys and ranges, and steps that may
- * affect each other. Many fail in the middle, some are refused before the log, and some only read.
+ * Draws random transactions: conditions of every kind on existing and missing keys and ranges, and steps that may
+ * affect each other. Many transactions fail in the middle, some are refused before they reach the log, and some only
+ * read.
  */
 import type {
   Compare,
@@ -19,7 +20,7 @@ const DEPTH_MAX = 3;
 const OPERATORS = ['=', '!=', '<', '>'] as const;
 const OPERANDS = ['value', 'value', 'version', 'createRevision', 'modRevision', 'lease'] as const;
 
-/** No record satisfies both. */
+/** Two contradictory conditions, with which a put always fails. */
 const IMPOSSIBLE: readonly Condition[] = [{ type: 'absent' }, { type: 'present' }];
 
 export function drawAnyTxn(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
@@ -46,7 +47,7 @@ class Draft {
   #branch(depth: number): readonly TxnStep[] {
     if (this.#draws.chance(30)) return this.#several(0, 2, () => this.#read());
     const steps = this.#several(1, 3, () => this.#step(depth));
-    // If the last step fails, everything before it is undone.
+    // Sometimes append a put that must fail, to test that the earlier steps are rolled back.
     return this.#draws.chance(20) ? [...steps, this.#put(anyKey(this.#draws), IMPOSSIBLE)] : steps;
   }
 
@@ -71,7 +72,7 @@ class Draft {
     return kind < 70 ? drawScan(this.#draws) : drawPast(this.#draws, this.#seen);
   }
 
-  /** Counters must keep numbers as values. */
+  /** Draws a key to put a text into. Counter keys are avoided, because their values must remain numbers. */
   #dataKey(): string {
     const key = anyKey(this.#draws);
     return key.startsWith('n') ? register(this.#draws) : key;
@@ -88,7 +89,7 @@ class Draft {
     return { type: 'delete', target, conditions: [], returnPrevious: this.#draws.chance(50) };
   }
 
-  /** This fails if the key contains a text. */
+  /** Draws an increment. One in ten targets a register, and fails if that register holds a text. */
   #increment(): TxnStep {
     const key = this.#draws.chance(10) ? register(this.#draws) : counter(this.#draws);
     return { type: 'increment', key: bytes(key), by: BigInt(this.#draws.between(-1, 2)) };

@@ -7,7 +7,7 @@ export function textOf(value: object): string {
   });
 }
 
-/** A replacer gets a Buffer only after its `toJSON`. */
+/** Whether the value is the result of `Buffer.toJSON`, which JSON.stringify calls before the replacer. */
 function isBufferJson(value: unknown): value is { readonly data: readonly number[] } {
   return (
     typeof value === 'object' &&

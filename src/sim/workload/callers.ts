@@ -1,11 +1,14 @@
-/** The caller names under which the nodes know a client machine. */
+/** Draws the caller identity under which the nodes see a client machine. */
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import { callerAt, callerNamed } from '../../wire/callers.ts';
 import type { RandomStream } from '../kernel/random.ts';
 
 const ADDRESSES = 3;
 
-/** A name of its own, one that it shares with others, or an address, which another connection may have too. */
+/**
+ * Draws a machine's caller identity: its own certificate, a token shared with other machines, a fixed address, or an
+ * address that varies between connections.
+ */
 export function anyCaller(host: string, draws: RandomStream): () => ClientCaller {
   return draws.pick([
     () => callerNamed('cert', host),

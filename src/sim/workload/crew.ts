@@ -1,6 +1,7 @@
 /**
- * The clients of a run: a few machines, each with one connection to the cluster and several clients on it, so that
- * answers could be confused. Some know only one or two nodes, which must forward requests.
+ * Creates the clients of a run. There are a few machines, each with one SDK instance that several clients share, which
+ * would expose answers delivered to the wrong client. Some machines know only one or two nodes, which must forward
+ * their requests.
  */
 import type { WantedLevel } from '../../wire/client-protocol.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
@@ -22,15 +23,18 @@ import { Watcher } from './watcher.ts';
 
 const CALLERS = ['a', 'b', 'c'] as const;
 const PINNED_PERCENT = 50;
-/** A client that only reads never waits for a write. So it sees the answers of a node that others cannot use. */
+/**
+ * The percentage of clients that only read. They never wait for a write, so they keep testing the reads of a node that
+ * cannot commit.
+ */
 const READER_PERCENT = 25;
-/** The other clients cover the behaviour without sessions. */
+/** The percentage of client machines that use sessions. The others test the behaviour without sessions. */
 const SESSIONS_PERCENT = 60;
-/** A short one ends during a failover, or is renewed shortly before its end. */
+/** The times to live of sessions. The short ones expire during a failover, or are renewed just before they expire. */
 const SESSION_TTLS_MS = [400, 1_500, 60_000] as const;
-/** Machines with a holder of leases. */
+/** The number of client machines that run a `LeaseHolder`. */
 const HOLDERS = 2;
-/** Machines with a client that uses the lock. */
+/** The number of client machines that run a `LockHolder`. */
 const LOCK_HOLDERS = 3;
 
 export interface Crew {
@@ -39,13 +43,13 @@ export interface Crew {
   readonly visitors: readonly SessionVisitor[];
   readonly watchers: readonly Watcher[];
   readonly lockHolders: readonly LockHolder[];
-  /** One, if there is a lock. */
+  /** Clients that try to write without holding the lock: one if the run has a lock, otherwise none. */
   readonly trespassers: readonly Trespasser[];
   readonly haulers: readonly Hauler[];
   readonly crowds: readonly Crowd[];
 }
 
-/** Returns the number of open requests. */
+/** Returns the number of recorded requests of all clients that have not ended yet. */
 export function openIn({ clients, holders, lockHolders, trespassers, haulers, crowds }: Crew): number {
   const callers = [...clients, ...holders, ...lockHolders, ...trespassers, ...haulers, ...crowds];
   return callers.reduce((sum, { open }) => sum + open, 0);
@@ -59,15 +63,15 @@ export interface CrewOptions {
   readonly pace: Pace;
   readonly aheadMs: HolderWorld['aheadMs'];
   /**
-   * The levels of most reads.
+   * The consistency levels from which most reads draw theirs.
    * @default none: linearizable and local reads only
    */
   readonly levels?: readonly WantedLevel[];
-  /** @default null: there is no lock */
+  /** The checker to which lock clients report their answers. @default null: no client uses a lock */
   readonly locks?: LockBook | null;
-  /** Machines with a client that sends large requests. @default 0 */
+  /** The number of machines with a client that sends large requests. @default 0 */
   readonly haulers?: number;
-  /** Machines with many clients that send requests at the same time in a flood. @default 0 */
+  /** The number of machines with many clients that all send requests at once during a flood fault. @default 0 */
   readonly crowds?: number;
 }
 
@@ -94,7 +98,8 @@ export function hireCrew(
   const haulers: Hauler[] = [];
   const clients = hosts.flatMap((host, place) => {
     const shape = random.stream(`client ${host} shape`);
-    // The first client can use all nodes, so the failure of a single one does not stop it.
+    // A pinned machine uses only one or two nodes. The first machine is never pinned, so it survives any node's
+    // failure.
     const isPinned = shape.chance(PINNED_PERCENT) && place > 0;
     const reach = {
       seeds: isPinned ? someOf(endpoints, shape) : endpoints,
@@ -142,7 +147,7 @@ export function hireCrew(
     }
     return CALLERS.slice(0, shape.between(1, CALLERS.length)).map((caller, turn) => {
       const name = `${host}${caller}`;
-      // The very first client writes, because the law of progress needs an acknowledged write.
+      // The very first client is never read-only, because the liveness check needs an acknowledged write.
       const habit = shape.chance(READER_PERCENT) && place + turn > 0 ? 'reads' : 'mixed';
       return new RecordedClient({
         name,
@@ -158,7 +163,7 @@ export function hireCrew(
   );
   const crowds = Array.from({ length: crowding }, (_, place) => {
     const host = `m${place + 1}`;
-    // One of them has no session.
+    // Only the first crowd uses a session, so that overload is also tested without sessions.
     const reach = { seeds: endpoints, discover: true, sessions: place === 0, sessionTtlMs: 60_000 };
     const known = anyCaller(host, random.stream(`caller ${host}`));
     const machine = new ClientMachine(host, world.kernel, { caller: known });
@@ -168,7 +173,9 @@ export function hireCrew(
   return { clients, holders, visitors, watchers, lockHolders, trespassers, haulers, crowds };
 }
 
-/** Returns one or two nodes. With two, slow requests are repeated at the other one. */
+/**
+ * Draws the one or two nodes to which a machine is pinned. With two, the SDK retries slow requests at the other node.
+ */
 function someOf(endpoints: readonly string[], shape: RandomStream): readonly string[] {
   const first = shape.below(endpoints.length);
   const others = endpoints.filter((_, place) => place !== first);

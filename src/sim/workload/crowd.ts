@@ -1,7 +1,7 @@
 /**
- * Many clients on one machine that send requests at the same moments during a flood: more than the nodes accept
- * (server/clients/admission.ts). Each increments its own counter and reads it. So the log shows requests that were
- * applied although they were refused, or were applied twice. Without a flood they send nothing.
+ * Many clients on one machine that all send requests at once during a flood fault: more than the nodes accept
+ * (server/clients/admission.ts). Each client increments and reads its own counter, so the log reveals requests that
+ * were applied despite a refusal, or applied twice. Outside of a flood the clients send nothing.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';
@@ -31,7 +31,7 @@ export class Crowd {
   readonly #draws: RandomStream;
   readonly #recording: Recording;
   #everyMs: number | null = null;
-  /** Counts floods, to cancel requests that were planned in an earlier one. */
+  /** Increases whenever the flood's interval changes, so that the timer of the previous flood stops itself. */
   #floods = 0;
 
   constructor({ name, driver, draws, recording }: CrowdParts) {
@@ -48,7 +48,7 @@ export class Crowd {
     return this.#members.reduce((sum, { caller }) => sum + caller.open, 0);
   }
 
-  /** Sets the interval of the requests; null stops them. */
+  /** Sets the interval at which all clients of the crowd send a request; null stops them. */
   flood(everyMs: number | null): void {
     if (everyMs === this.#everyMs) return;
     this.#everyMs = everyMs;
@@ -57,7 +57,7 @@ export class Crowd {
   }
 
   work(): void {
-    // It waits for the next flood.
+    // Nothing to start: a crowd sends requests only after `flood` has set an interval.
   }
 
   rest(): void {

@@ -1,8 +1,8 @@
 /**
  * A client with large requests: about a hundred keys are written, compared, read and deleted together, or deleted with
- * their lease. Nodes execute this in steps (src/kv/entry/unfinished.ts) and in turns (src/server/writes/long-writes.ts),
- * while others wait. All requests are recorded. At the end, after a time without faults, it sends one more request,
- * which must be answered on its current connections.
+ * their lease. A node executes such a request in steps (src/kv/entry/unfinished.ts) over several turns
+ * (src/server/writes/long-writes.ts), while other requests wait. At the end of the run, after the faults, the client
+ * sends one more read, which must be answered without creating a new SDK instance.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { KeyRange, Operation, PutOperation, Query, TxnStep } from '../../kv/contract/operation.ts';
@@ -19,12 +19,12 @@ import type { Pace } from './recorded-client.ts';
 import { Shift } from './shift.ts';
 
 const KEYS = 160;
-/** A transaction may have 128 operations. */
+/** The most puts in one transaction. It leaves room for other steps within the limit of 128 operations. */
 const PUTS_MAX = 120;
 const PAUSE_MS_MAX = 800;
 const TTLS_MS = [300, 1_500] as const;
 const NO_LEASE = 0n;
-/** A client may need 5 s to notice that a connection is dead. */
+/** The deadline of the final read. It allows for the 5 s that the SDK may need to notice a dead connection. */
 const SERVED_WITHIN_MS = 8_000;
 
 export interface HaulerWorld {
@@ -99,7 +99,7 @@ export class Hauler {
     return { type: 'read', query: this.#query(), level, minRevision: 0 };
   }
 
-  /** The lease is never renewed, so its keys are deleted soon. */
+  /** Requests a lease that is never renewed, so that its keys expire soon. Returns NO_LEASE if the request fails. */
   async #grant(): Promise<bigint> {
     return leaseOf(await this.#program.unrecorded(leaseGrant(this.#draws.pick(TTLS_MS)))) ?? NO_LEASE;
   }
@@ -116,8 +116,8 @@ export class Hauler {
   }
 
   /**
-   * Deletes one half of the keys and writes a part of the other. If one of the keys contains a text, the last step
-   * fails and everything is undone.
+   * Draws a transaction that deletes the first half of the keys and writes some of the second half. Its last step is an
+   * increment, which fails and rolls everything back if the incremented key holds a text.
    */
   #replace(): Operation {
     const range = { start: keyAt(0), end: keyAt(KEYS / 2) };
@@ -137,7 +137,7 @@ export class Hauler {
     return { type: 'scan', range: this.#range(), countOnly: this.#draws.chance(20), ...some };
   }
 
-  /** All keys, or any part of them. */
+  /** Draws a range of this client's keys: all of them, or those from a random key on. */
   #range(): KeyRange {
     const from = this.#draws.chance(50) ? 0 : this.#draws.below(KEYS);
     return { start: keyAt(from), end: this.#draws.chance(50) ? bytes('c') : keyAt(KEYS) };

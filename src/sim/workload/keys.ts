@@ -2,10 +2,10 @@
 import type { GetQuery, KeyRange, ScanQuery } from '../../kv/contract/operation.ts';
 import type { RandomStream } from '../kernel/random.ts';
 
-/** The range of all members of the set. */
+/** The range of the keys s0 … s5, which clients use as the elements of a set. */
 export const SET: KeyRange = { start: bytes('s'), end: bytes('t') };
 
-/** A part of the set, a range up to the last key, one with several kinds of keys, and an empty one. */
+/** The ranges that clients use: the set, a part of it, an open-ended range, counters and a register, and no key. */
 const RANGES: readonly KeyRange[] = [
   SET,
   { start: bytes('s2'), end: bytes('s4') },

@@ -1,7 +1,7 @@
 /**
- * A client that holds one lease after another and checks them: in true time, no lease ends before its time to live has
- * passed since its last successful renewal was sent. It renews early or at the last moment, removes keys from the
- * lease, revokes the lease, or stops renewing and waits until the keys are gone.
+ * A client that holds one lease after another and checks that none expires early: a lease must last for its time to
+ * live, in true time, from the sending of its last successful renewal. The client renews early or at the last moment,
+ * removes keys from the lease, revokes the lease, or stops renewing and waits until the keys are gone.
  *
  *   grant ─► put keys with it ─► renew, renew, … ─► stop ─► the keys are deleted together and not too early
  *
@@ -21,26 +21,26 @@ import { Shift } from './shift.ts';
 const TTLS_MS = [150, 600, 2_000] as const;
 const RENEWALS_MAX = 6;
 const KEYS = ['a', 'b', 'c', 'd'] as const;
-/** A late renewal comes at most this long before or after the end. */
+/** A last-moment renewal is sent at most this long before or after the lease is due to expire. */
 const LAST_MOMENT_MS = 60;
-/** A check before the end comes this close to it. */
+/** To catch early expiry, the client reads a lease's keys at most this many milliseconds before the lease is due. */
 const CLOSE_MS = 8;
 
 export interface HolderWorld {
   readonly driver: Driver;
-  /** The longest time between two checks. */
+  /** The longest pause between two reads that poll whether a lease's keys still exist. */
   readonly lookMsMax: number;
-  /** Returns how much leaders' clocks may have gained on true time in between. */
+  /** Returns the most milliseconds that leaders' clocks may have gained on true time between the two times. */
   aheadMs(this: void, fromMs: number, toMs: number): number;
 }
 
-/** A lease whose keys existed, and until when it must live. */
+/** A lease that this client holds. It must not expire before `renewedAt + ttlMs`. */
 interface Held {
   readonly id: bigint;
   readonly ttlMs: number;
-  /** The keys that belong to it. */
+  /** The keys that are attached to the lease. */
   keys: readonly Uint8Array[];
-  /** When the last successful renewal was sent. */
+  /** When the grant or the last successful renewal was sent. */
   renewedAt: number;
 }
 
@@ -58,7 +58,10 @@ export class LeaseHolder {
   readonly #caller: RecordedCaller;
   readonly #draws: RandomStream;
   readonly #shift: Shift;
-  /** After a write with an unknown outcome it uses other keys, because the write may still take effect. */
+  /**
+   * A generation number in this client's key names. It increases after a write without an answer, so that the client
+   * moves on to fresh keys: that write may still take effect.
+   */
   #lives = 0;
   #values = 0;
 
@@ -128,7 +131,7 @@ export class LeaseHolder {
     return renewedAt + ttlMs - this.#program.now() + this.#draws.between(-LAST_MOMENT_MS, LAST_MOMENT_MS);
   }
 
-  /** Returns false if the lease has ended. */
+  /** Sends a renewal. Returns false only if the answer says that the lease has ended. */
   async #renew(held: Held): Promise<boolean> {
     const sentAt = this.#program.now();
     const operation = encodeOperation({ type: 'leaseRenew', ids: [held.id] });
@@ -142,13 +145,13 @@ export class LeaseHolder {
     return true;
   }
 
-  /** Puts a key again with the same lease. Returns false if the outcome is unknown. */
+  /** Overwrites one of the lease's keys and keeps it attached. Returns false if the put failed or had no answer. */
   async #putAgain(held: Held): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
     return await this.#writeTo(held, { ...this.#put(key), conditions: [{ type: 'present' }], lease: 'keep' });
   }
 
-  /** Removes a key from the lease, or deletes it. Returns false if the outcome is unknown. */
+  /** Detaches one key from the lease, or deletes the key. Returns false if the write failed or had no answer. */
   async #takeBack(held: Held): Promise<boolean> {
     const key = this.#draws.pick(held.keys);
     const target = { start: key, end: null };
@@ -158,17 +161,17 @@ export class LeaseHolder {
     return true;
   }
 
-  /** Returns false if the lease has ended or the outcome is unknown. */
+  /** Revokes the lease and reads its keys. Always returns false, because the client is finished with this lease. */
   async #revoke({ id }: Held): Promise<boolean> {
     const operation = encodeOperation({ type: 'leaseRevoke', id });
     const answer = await this.#program.unrecorded({ kind: 'write', operation });
     if (answer?.type !== 'written') return false;
-    // The checkers judge the answer.
+    // The read is recorded, so the linearizability checkers verify that the revocation has deleted the keys.
     await this.#look();
     return false;
   }
 
-  /** Returns whether the lease's keys exist, or null without an answer. */
+  /** Returns whether the lease's keys exist; null without an answer. Throws if they vanished early or only in part. */
   async #isThere(held: Held): Promise<boolean | null> {
     const found = await this.#look();
     if (found === null) return null;
@@ -179,7 +182,7 @@ export class LeaseHolder {
     throw new LawBroken('all keys of a lease are deleted together', null, this.#program.now(), sentence);
   }
 
-  /** Returns the leases of its own existing keys. */
+  /** Reads this client's keys and returns the lease id of each key that exists; null if there was no answer. */
   async #look(): Promise<readonly bigint[] | null> {
     const query = { type: 'get', keys: KEYS.map((end) => this.#key(end)) } as const;
     const asked = { type: 'read', query, level: 'linearizable', minRevision: 0 } as const;
@@ -197,7 +200,9 @@ export class LeaseHolder {
     throw new LawBroken('a lease never expires early', null, nowMs, sentence);
   }
 
-  /** Returns false if the write was refused because the lease has ended, or if the outcome is unknown. */
+  /**
+   * Sends a write to the lease's keys. Returns false if it had no answer, or was refused because the lease has ended.
+   */
   async #writeTo(held: Held, operation: Operation): Promise<boolean> {
     const answer = await this.#caller.ask({ type: 'write', operation }, CALL_MS);
     if (answer?.type !== 'written') {
@@ -213,7 +218,7 @@ export class LeaseHolder {
     return Buffer.from(`l/${this.#name}/${this.#lives}${end}`);
   }
 
-  /** Without `lease` the key has none. */
+  /** Returns a put of a new unique value. If `lease` is omitted, the put detaches the key from any lease. */
   #put(key: Uint8Array, lease?: bigint): Extract<TxnStep, { type: 'put' }> {
     this.#values += 1;
     const value = Buffer.from(`${this.#name}.${this.#values}`);

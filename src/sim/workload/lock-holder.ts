@@ -6,7 +6,7 @@
  *                            ▲  no │                 └─► FENCED: another lease, another ticket
  *                            └─────┘
  *
- * It makes each step of src/client itself, so that every answer can be checked.
+ * The program sends the requests of the lock protocol itself, without the SDK's lock, so that every answer is checked.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type {
@@ -51,7 +51,7 @@ export interface LockWorld {
   readonly book: LockBook;
 }
 
-/** A position in the line, which lasts as long as the lease. */
+/** A client's place in the lock's queue. The ticket is deleted when its lease ends. */
 interface Ticket {
   readonly lease: bigint;
   readonly ttlMs: number;
@@ -122,7 +122,9 @@ export class LockHolder {
     return { lease, ttlMs, token: reply.revision };
   }
 
-  /** Waits until the ticket is first. Returns false if the ticket is deleted before. */
+  /**
+   * Polls until the ticket is first in line and so holds the lock. Returns false if it is deleted or the client stops.
+   */
   async #isItsTurn(ticket: Ticket): Promise<boolean> {
     const own = Buffer.from(ticketKey(LINE, ticket.token));
     while (this.#shift.isOn) {
@@ -157,7 +159,7 @@ export class LockHolder {
     }
   }
 
-  /** Changes the text in its ticket, which must not change its token. */
+  /** Overwrites the value of the client's ticket, to test that this does not change the ticket's fencing token. */
   async #proclaim({ token }: Ticket): Promise<void> {
     const key = ticketKey(LINE, token);
     await this.#write({
@@ -168,8 +170,8 @@ export class LockHolder {
   }
 
   /**
-   * Returns false if the lock is lost or the outcome is unknown. A write in transit may take effect as long as its
-   * token is current.
+   * Reads the counter and writes it back plus one, with the fencing token. Returns false if the lock is lost, or if the
+   * write had no answer: such a write may still take effect for as long as its token is current.
    */
   async #addOne({ token, ttlMs }: Ticket): Promise<boolean> {
     const { book } = this.#world;
@@ -208,7 +210,7 @@ export class LockHolder {
     return { type: 'txn', when: [], do: [counted, inner], otherwise: [] };
   }
 
-  /** Verifies the token, as an external resource would do. */
+  /** Asks the cluster whether the token is current, as an external resource would, and checks the answer. */
   async #ask(token: Revision): Promise<void> {
     const { known } = this.#world.book;
     const query = { type: 'fenceVerify', line: LINE, token } as const;
@@ -236,7 +238,7 @@ export class LockHolder {
     return result.type === 'get' || result.type === 'scan' ? result.records : null;
   }
 
-  /** Returns null if it was not applied or the outcome is unknown. */
+  /** Sends a recorded write and returns its reply; null if the write was not applied or its outcome is unknown. */
   async #write(operation: Operation): Promise<Reply | null> {
     const answer = await this.#caller.ask({ type: 'write', operation }, CALL_MS);
     return answer?.type === 'written' ? answer.reply : null;
@@ -251,7 +253,7 @@ function put(key: Uint8Array, value: string): PutOperation {
   return { type: 'put', key, value: bytes(value), conditions: [], returnPrevious: false };
 }
 
-/** Before the first update there is no record. */
+/** Returns the value of the protected counter from the result of a get; 0 if its key does not exist yet. */
 export function countOf(records: readonly (KvRecord | null)[]): number {
   const [record = null] = records;
   return record === null ? 0 : Number(Buffer.from(record.value).toString());

@@ -1,4 +1,7 @@
-/** What a client has seen. With it new requests can have conditions that hold, and revisions at the limits. */
+/**
+ * What a client has learnt from its answers. It is used to draw conditions that are likely to hold, and revisions near
+ * the ends of the readable history.
+ */
 import type { Failure, KvRecord, QueryResult, Reply, Revision } from '../../kv/contract/operation.ts';
 
 export interface Seen {

@@ -1,5 +1,5 @@
 /**
- * The requests of clients: every kind of operation on a few keys, so that clients affect each other. Each value is
+ * Draws the requests of clients: every kind of operation, on only a few keys so that clients conflict. Each value is
  * written once in a run, so that a read identifies the write.
  *
  *   r0 … r3   registers: put, conditional put, get, delete
@@ -26,10 +26,10 @@ export type Asked =
       readonly minRevision: Revision;
     };
 
-/** All kinds of operations, or only reads. */
+/** Which requests a client sends: all kinds of operations, or only reads. */
 export type Habit = 'mixed' | 'reads';
 
-/** The share of requests with several keys or earlier revisions. */
+/** The percentage of requests that are transactions, reads of earlier revisions or compactions. */
 const SEVERAL_PERCENT = 30;
 
 export function drawOperation(
@@ -62,7 +62,7 @@ function drawAny(draws: RandomStream, seen: Seen, unique: string): Asked {
   return read(kind < 88 ? drawGet(draws) : drawScan(draws), draws, seen);
 }
 
-/** Draws a request with several keys, a read of an earlier revision, or a compaction. */
+/** Draws a transaction, a read of an earlier revision, or a compaction. */
 function drawSeveral(draws: RandomStream, seen: Seen, unique: string): Asked {
   const kind = draws.below(100);
   if (kind < 25) return { type: 'write', operation: drawTxn(draws, seen, unique) };
@@ -72,7 +72,7 @@ function drawSeveral(draws: RandomStream, seen: Seen, unique: string): Asked {
   return { type: 'write', operation: drawCompact(draws, seen) };
 }
 
-/** A transaction that only reads is sent as a read, like in the SDK. */
+/** Draws a random transaction. If it only reads, it is sent as a read request, as the SDK does. */
 function anyTxn(draws: RandomStream, seen: Seen, unique: string): Asked {
   const operation = drawAnyTxn(draws, seen, unique);
   return isReadOnly(operation) ? read(operation, draws, seen) : { type: 'write', operation };

@@ -1,4 +1,4 @@
-/** A client that knows only one node and checks whether it serves, with a write and a linearizable read after it. */
+/** A client that connects to only one node and checks that the node serves a write and then a linearizable read. */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Operation } from '../../kv/contract/operation.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
@@ -10,7 +10,7 @@ import type { ClientWorld } from './simulated-client.ts';
 
 export interface ProbedNode {
   readonly id: string;
-  /** The address as `host:port`. */
+  /** The node's client address as `host:port`. */
   readonly endpoint: string;
 }
 
@@ -38,7 +38,7 @@ export class Prober {
     this.#recording = recording;
   }
 
-  /** Makes one probe at a time. `served` is called if both requests were answered in time. */
+  /** Starts a probe unless one is running. `served` is called if the write and the read are both answered in time. */
   probe(timeoutMs: number, served: () => void): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -61,8 +61,8 @@ export class Prober {
   }
 
   /**
-   * Connects anew each time. A client may need 5 s to notice that an old connection leads to a machine that has failed,
-   * which says nothing about the node. Without a session each answer concerns only this probe.
+   * Creates a new SDK driver for each probe. An old connection may lead to a failed machine, which the SDK needs up to
+   * 5 s to notice; that delay is not the node's fault. Sessions are off, so that probes do not depend on each other.
    */
   #connect(): Driver {
     const reach = { seeds: [this.#node.endpoint], discover: false, sessions: false, sessionTtlMs: 1_000 };
@@ -74,7 +74,7 @@ export class Prober {
     const endMs = kernel.now() + timeoutMs;
     const unique = `${this.#machine.host}.${this.#probes}`;
     const caller = new RecordedCaller(unique, driver, this.#recording);
-    // No other client uses these keys.
+    // Each prober has its own key, so that probes do not conflict with other clients' writes.
     const key = `h/${this.#node.id}`;
     const operation: Operation = {
       type: 'put',

@@ -1,4 +1,4 @@
-/** What simulated clients do in addition to recorded requests: wait, and manage leases. */
+/** Helpers for simulated clients: waiting in virtual time, and sending unrecorded requests such as lease grants. */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Answer } from '../../client/engine/request.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -30,7 +30,7 @@ export class Program {
     });
   }
 
-  /** Returns null without an answer. */
+  /** Sends a request without recording it in the history. Returns null if the SDK fails it with a QuorateError. */
   async unrecorded(work: Work): Promise<Answer | null> {
     try {
       return await this.#driver.call(work, { timeoutMs: CALL_MS, signal: undefined });
@@ -41,12 +41,12 @@ export class Program {
   }
 }
 
-/** Requests a lease with an id that the cluster chooses. `leaseOf` reads the answer. */
+/** Returns the request for a lease whose id the cluster chooses. `leaseOf` extracts the id from the answer. */
 export function leaseGrant(ttlMs: number): Work {
   return { kind: 'write', operation: encodeOperation({ type: 'leaseGrant', id: 0n, ttlMs }) };
 }
 
-/** Returns null if there is no lease or it is unknown. */
+/** Returns the lease id in the answer to a grant; null if the grant was refused or had no answer. */
 export function leaseOf(answer: Answer | null): bigint | null {
   return answer?.type === 'written' && answer.reply.type === 'leaseGrant' ? answer.reply.lease : null;
 }

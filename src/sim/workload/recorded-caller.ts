@@ -1,6 +1,7 @@
 /**
- * A client that records each request and its answer for the checkers. If the outcome of a write is unknown, it asks for
- * it. If that fails too, it continues under a new name, and the old one never gets an answer.
+ * A client that records each request and its answer for the checkers. If the outcome of a write is unknown, the client
+ * asks the cluster to resolve it. If that fails too, the write is recorded as unknown, and the client continues under a
+ * new name.
  *
  *   sent ──► answered: recorded
  *        └─► unknown ──► resolved ──► applied: recorded with its reply, or never applied
@@ -26,9 +27,9 @@ export interface Recording {
   record(operation: ClientOperation): void;
   nextCallId(): number;
   note(line: () => string): void;
-  /** A request was refused because of overload. */
+  /** Counts a request that was refused with OVERLOADED. */
   refused(): void;
-  /** A client has got an answer that a working cluster never gives. */
+  /** Fails the run, because a client has got an answer or an error that a correct cluster never gives. */
   broken(error: unknown): void;
 }
 
@@ -57,8 +58,8 @@ export class RecordedCaller {
   }
 
   /**
-   * Returns the answer, also if it was only found by asking again. Returns null if there was none or the request was
-   * not applied. Rejects if a law is broken.
+   * Sends and records a request. Returns its answer, which may come from resolving an unknown outcome. Returns null if
+   * there was no answer or the request was not applied. Rejects if a law is broken.
    */
   async ask(asked: Asked, timeoutMs: number): Promise<Answer | null> {
     const callId = this.#recording.nextCallId();
@@ -134,7 +135,7 @@ export class RecordedCaller {
     return await this.#resolve(asked, call, operation);
   }
 
-  /** Asks for the outcome. Sometimes there is no answer in time. */
+  /** Asks the cluster for the outcome of a write that failed with an unknown outcome, and records the result. */
   async #resolve(asked: Asked, call: Call, operation: string): Promise<Answer | null> {
     const limits = { timeoutMs: RESOLVE_MS, signal: undefined };
     const { session, sequence } = sequenceOf(operation);
@@ -156,8 +157,8 @@ export class RecordedCaller {
   }
 
   /**
-   * A client acknowledges a reply only after it has received it or can never receive it. So a reply that it still asks
-   * for must be stored.
+   * Throws if the cluster says that it has dropped the reply to this write. The SDK acknowledges a reply only when it
+   * no longer needs it, so a reply that the SDK still asks for must still be stored in the session.
    */
   #checkCount(reply: Reply): void {
     if (reply.type !== 'failure' || !LET_GO.has(reply.failure.code)) return;
@@ -194,13 +195,13 @@ type Recorded =
   | Extract<Asked, { type: 'write' }>
   | (Omit<Extract<Asked, { type: 'read' }>, 'level'> & { readonly level: ReadLevel });
 
-/** Removes the bound of a bounded read. Its age is checked when the node answers. */
+/** Returns the request as the history stores it, without a staleness bound. `#checkBound` checks that bound instead. */
 function recorded(asked: Asked): Recorded {
   return asked.type === 'read' ? { ...asked, level: levelOf(asked.level) } : asked;
 }
 
 export const RESOLVE_MS = 4_000;
-/** Timers use whole milliseconds, but times have fractions. */
+/** How late after its deadline a call may end: timers use whole milliseconds, but virtual times have fractions. */
 const TIMER_MS = 2;
 
 const LET_GO: ReadonlySet<string> = new Set(['SEQUENCE_ACKNOWLEDGED', 'RESOLVED_NEVER']);

@@ -68,7 +68,7 @@ export class RecordedClient {
     this.#thinkThenAsk();
   }
 
-  /** Sends no new request. The open one is still answered. */
+  /** Stops sending new requests. A request that is already open continues. */
   rest(): void {
     this.#working = false;
   }

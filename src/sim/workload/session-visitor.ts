@@ -1,6 +1,6 @@
 /**
- * A client that opens sessions and abandons them, like processes that end at once. The sessions exist until they
- * expire, and use up places if only a few are allowed.
+ * A client that opens sessions and abandons them, like a short-lived process. The sessions exist until they expire, and
+ * meanwhile count against the cluster's limit of sessions.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import { QuorateError } from '../../wire/errors.ts';

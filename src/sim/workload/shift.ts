@@ -1,6 +1,6 @@
 import type { Recording } from './recorded-caller.ts';
 
-/** Controls when a simulated client works. There is one run at a time, which ends by itself when `isOn` is false. */
+/** Starts and stops the main loop of a simulated client. At most one loop runs; it must return once `isOn` is false. */
 export class Shift {
   readonly #recording: Recording;
   readonly #run: () => Promise<void>;

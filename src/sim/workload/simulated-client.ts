@@ -1,6 +1,6 @@
 /**
- * The product's SDK outside the cluster, with simulated sockets and timers. Its machine has no faults, but its
- * connections do.
+ * Runs the real SDK on a simulated client machine, with simulated sockets and timers. The machine itself never fails,
+ * but its connections do.
  */
 import { Driver } from '../../client/requests/driver.ts';
 import type { Platform, Socket, SocketEvents } from '../../client/requests/platform.ts';
@@ -48,7 +48,7 @@ export class ClientMachine implements Resident {
     return true;
   }
 
-  /** Callers of the SDK wait for promises, which any event may settle. */
+  /** Runs a task at once. Any task of the SDK may settle a promise, so the kernel is told to run promise callbacks. */
   run(task: () => void): void {
     this.#kernel.promised();
     try {

@@ -2,7 +2,7 @@
  * Transactions as applications write them. any-transaction.ts has random ones.
  *
  *   swap       if two registers are unchanged, both get a new value; otherwise both are read
- *   transfer   moves an amount from one counter to the other, if there is any
+ *   transfer   moves an amount from one counter to the other, unless the source is 0 or missing
  *   nested     a transaction in a transaction, with a delete, a scan and a step that may fail
  */
 import type { Compare, Query, ReadTxn, TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
@@ -27,7 +27,9 @@ function swap(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
   };
 }
 
-/** A condition that the record is unchanged, or that a key which was never seen does not exist. */
+/**
+ * Draws a comparison of the key with what the client last saw: usually "unchanged", sometimes "has a newer version".
+ */
 function asSeen(key: string, draws: RandomStream, { records }: Seen): Compare {
   const known = records.get(key);
   if (known === undefined) return compare(key, '=', { type: 'version', number: 0 });
@@ -58,7 +60,7 @@ function nested(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
     do: [remove(member), SCAN],
     otherwise: [put(member, `${unique}m`)],
   };
-  // This fails for a register, and everything before it is undone.
+  // Sometimes increment a register, which fails on a text value and rolls back the steps before it.
   const risky = increment(draws.chance(15) ? register : 'n0', 1n);
   return {
     type: 'txn',

@@ -1,7 +1,7 @@
 /**
- * A client that writes under a fenced prefix without the lock: with single writes, in transactions, over ranges, with a
- * stale token or one of another lock. It also fences and releases a prefix of its own, where the checkers judge which
- * writes are permitted.
+ * A client that tries to write under a fenced prefix without holding the lock: with single writes, transactions and
+ * range deletes, with no token, a stale token or the token of another lock. It also sets and removes fences on a
+ * separate prefix, where the linearizability checkers judge which writes are permitted.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation.ts';
@@ -16,11 +16,11 @@ import type { Recording } from './recorded-caller.ts';
 import { Shift } from './shift.ts';
 
 const AWAY_MS_MAX = 1_500;
-/** A lock that no client takes. */
+/** The line of a second lock, which no client ever takes, so that no token is valid for it. */
 const OTHER_LINE = lineOf('lock', 'other');
 const OWN_PREFIX = bytes('h/');
 const OWN_KEY = bytes('h/a');
-/** The longer prefix applies. */
+/** Two nested fences that this client sets and removes. Where both cover a key, the longer prefix applies. */
 const OWN_FENCES = [
   { prefix: OWN_PREFIX, line: OTHER_LINE },
   { prefix: OWN_KEY, line: LINE },
@@ -85,7 +85,7 @@ export class Trespasser {
     return answer?.type === 'written' && answer.reply.type !== 'failure';
   }
 
-  /** A token below the newest one can never be current again. */
+  /** Draws a fence that can never be valid: a token older than `newest`, a token for another lock, or no fence. */
   #uselessFence(newest: number): { readonly fence?: Fence } {
     const kind = this.#draws.below(3);
     if (kind === 0 && newest > 1) return { fence: { line: LINE, token: newest - 1 } };
@@ -108,7 +108,7 @@ export class Trespasser {
     }
   }
 
-  /** Puts the write after a harmless step of a transaction. */
+  /** Wraps the write in a transaction, after a read and sometimes nested, to test that fences apply there too. */
   #hidden(write: WriteOperation): Operation {
     const inner = { type: 'txn', when: [], do: [write], otherwise: [] } as const;
     const step = this.#draws.chance(50) ? write : inner;

@@ -1,7 +1,7 @@
 /**
- * A client that watches and records what it gets for the check at the end (laws/watches.ts). It uses the protocol
- * directly: it gives credit late, changes nodes, and after each interruption continues elsewhere after the last
- * complete revision.
+ * A client that watches a range and records all notifications for the check at the end (laws/watches.ts). It speaks the
+ * wire protocol directly, so that it can grant flow-control credit late and switch nodes at random. After each
+ * interruption it resumes after the last revision that it received completely.
  */
 import type { KeyRange, Revision } from '../../kv/contract/operation.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/client-codec.ts';
@@ -25,10 +25,10 @@ const EVERYTHING: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) 
 const LIMITS = { frameBytesMax: SERVER_FRAME_BYTES_MAX };
 const WATCH = 1;
 const LOOK_MS = 400;
-/** After this long without a message it tries another node. */
+/** After this long without a message, the watcher reconnects to a randomly chosen node. */
 const SILENCE_MS_MAX = 2_000;
 const RETRY_MS = 100;
-/** Enough for one event, for a few, or for all. */
+/** The flow-control windows of watches, in bytes: enough for one event, for a few events, or for all. */
 const CREDITS = [1, 300, 100_000] as const;
 const PAY_MS_MAX = 1_500;
 const LATE_PERCENT = 10;
@@ -56,9 +56,9 @@ export class Watcher implements WatchStory {
   readonly #progressMs: number;
   #socket: SimulatedSocket | null = null;
   #heardAt = 0;
-  /** The first revision that it lacks. */
+  /** The first revision that the watcher has not received yet. A new connection resumes from here. */
   #next: Revision = 1;
-  /** The events of an incomplete revision. */
+  /** The events received so far of a revision that is split over several messages. */
   #parts: WatchEvent[] = [];
   #working = false;
 
@@ -77,7 +77,7 @@ export class Watcher implements WatchStory {
     this.sights.push({ type: 'from', revision: this.#next });
   }
 
-  /** The number of revisions, including repeated ones. */
+  /** The number of revisions that the watcher has received, counting a repeated revision each time. */
   get told(): number {
     return this.sights.filter(({ type }) => type === 'batch').length;
   }
@@ -88,7 +88,7 @@ export class Watcher implements WatchStory {
     this.#lookAfterIt();
   }
 
-  /** From now on it stays at one node and gives credit at once. */
+  /** Stops the random switches of nodes and the delays of credit, so that the watcher catches up. */
   rest(): void {
     this.#working = false;
   }

@@ -1,6 +1,6 @@
 /**
- * Checks what a recorder guarantees about its history. A history that violates this says nothing about the store, so it
- * is refused. One assumption cannot be checked here: the store was empty at the start.
+ * Checks that a history is well-formed. A malformed history says nothing about the store, so it is refused. One
+ * assumption cannot be checked here: that the store was empty at the start.
  */
 import type { ClientOperation, History } from './history.ts';
 
@@ -35,8 +35,8 @@ function checkInterval(operation: ClientOperation): void {
 }
 
 /**
- * After an operation with an unknown outcome the client has given up, perhaps at once, and may continue without waiting
- * for it.
+ * Checks that the operations of one client do not overlap. An operation with an unknown outcome is exempt, because the
+ * client may have given up on it at any time.
  */
 function checkOneAtATime(own: ClientOperation[]): void {
   own.sort((a, b) => a.callMs - b.callMs || endOf(a) - endOf(b));

@@ -23,7 +23,7 @@ import { bytesText } from './text.ts';
 
 const TEXT_MAX = 40;
 
-/** `[  12.5 …   14] c2 #7  put a = x if absent → revision 3` */
+/** Returns one line for a report, such as `[12.5 … 14] c2 #7 put a = x if absent → revision 3`. */
 export function describeOperation(operation: ClientOperation): string {
   const { callMs, returnMs, client, callId } = operation;
   const end = returnMs === Infinity ? '∞' : timeText(returnMs);

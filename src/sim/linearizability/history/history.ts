@@ -9,7 +9,7 @@ import type { Operation, Query, QueryResult, Reply, Revision } from '../../../kv
 import type { ReadLevel } from '../../../wire/client-protocol.ts';
 import type { Request } from '../../../kv/contract/request.ts';
 
-/** The lease of a key that belongs to none, and the id of a grant that leaves the choice to the cluster. */
+/** The lease id that means "none": in a record, the key has no lease; in a grant, the cluster chooses the id. */
 export const NO_LEASE = 0n;
 
 export type History = readonly ClientOperation[];
@@ -18,14 +18,17 @@ export type ClientOperation = WriteOperation | ReadOperation;
 
 export interface Interval {
   /**
-   * A logical client has one open operation at a time. A client with several open operations is recorded as several
-   * clients.
+   * The name of the logical client, which has one open operation at a time. A program with several concurrent
+   * operations is recorded as several clients.
    */
   readonly client: string;
-  /** Unique in the history. */
+  /** The id of the operation, unique in the history. */
   readonly callId: number;
   readonly callMs: number;
-  /** Infinity if and only if the outcome is unknown. Intervals include their ends, so intervals that touch overlap. */
+  /**
+   * When the answer arrived; Infinity if and only if the outcome is unknown. Intervals include their ends, so two
+   * intervals that touch count as concurrent.
+   */
   readonly returnMs: number;
 }
 
@@ -41,16 +44,16 @@ export interface WriteOperation extends Interval {
 export interface ReadOperation extends Interval {
   readonly type: 'read';
   readonly query: Query;
-  /** The requested level. */
+  /** The consistency level that the client requested. */
   readonly level: ReadLevel;
-  /** 0 for none. */
+  /** The lowest revision that the client accepts in the answer; 0 for no minimum. */
   readonly minRevision: Revision;
   readonly outcome: Outcome<Answer>;
 }
 
 export type Outcome<Output> =
   | { readonly type: 'ok'; readonly output: Output }
-  /** Certainly not applied: refused before the log, or failed with an error that guarantees it. */
+  /** The operation was certainly not applied: it was refused before the log, or its error guarantees that. */
   | { readonly type: 'failed' }
   /**
    * The operation timed out, was disconnected, or failed with an error that does not say whether it was applied. It may
@@ -61,7 +64,7 @@ export type Outcome<Output> =
 export interface Answer {
   /** The revision of the state that was read. */
   readonly revision: Revision;
-  /** The level in the answer. */
+  /** The consistency level at which the node says that it served the read. */
   readonly level: ReadLevel;
   readonly result: QueryResult;
 }

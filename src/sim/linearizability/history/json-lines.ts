@@ -1,6 +1,6 @@
 /**
- * A history as a file with one operation on each line and the fields of history.ts. README.md shows it. Other programs
- * may leave out fields that have a default in json-tables.ts.
+ * Reads and writes a history as JSON lines: one operation on each line, with the fields of history.ts. README.md has
+ * examples. Other programs may leave out fields that have a default in json-tables.ts.
  */
 import { READ_LEVELS } from '../../../wire/read-level.ts';
 import { MalformedHistory } from './assumptions.ts';
@@ -28,12 +28,12 @@ function outcomeOf<Output>(output: JsonShape<Output>): JsonShape<Outcome<Output>
   return union<'type', Outcome<Output>>('type', { ok: { output }, failed: {}, unknown: {} });
 }
 
-/** Returns the line without a line feed. */
+/** Returns the operation as one line of JSON, without a line feed. */
 export function writeLine(operation: ClientOperation): string {
   return JSON.stringify(operations.encode(operation));
 }
 
-/** Throws MalformedHistory with the number of the line and the path of the field. Empty lines are skipped. */
+/** Parses a history, skipping empty lines. Throws MalformedHistory with the line number and the bad field's path. */
 export function readLines(lines: string): History {
   const history: ClientOperation[] = [];
   for (const [at, line] of lines.split('\n').entries()) {

@@ -1,10 +1,10 @@
 /**
- * Describes the JSON form of a type, for writing and reading. Other values are refused with their path. Bytes are a
- * string if they are UTF-8, otherwise `{"base64": …}`. 64-bit numbers are strings of digits.
+ * An encoder and decoder for the JSON form of a type. Decoding refuses a value of the wrong form and names its path.
+ * Bytes are a string if they are UTF-8, otherwise `{"base64": …}`. 64-bit numbers are strings of digits.
  */
 export interface JsonShape<T> {
   readonly encode: (value: T) => unknown;
-  /** Throws Unshapely. */
+  /** Converts parsed JSON to the type. Throws Unshapely, naming `path`, if the JSON has the wrong form. */
   readonly decode: (json: unknown, path: string) => T;
 }
 
@@ -31,7 +31,7 @@ export const text: JsonShape<string> = {
   decode: (json, path) => (typeof json === 'string' ? json : refuse(path, 'a string')),
 };
 
-/** JSON has no Infinity. */
+/** The form of an operation's return time. Infinity is written as null, because JSON cannot represent it. */
 export const endMs: JsonShape<number> = {
   encode: (value) => (value === Infinity ? null : value),
   decode: (json, path) => (json === null ? Infinity : number.decode(json, path)),
@@ -79,7 +79,7 @@ export function list<T>(shape: JsonShape<T>): JsonShape<readonly T[]> {
   };
 }
 
-/** For a type that contains itself. */
+/** Defers building a shape until it is used, so that a recursive type can refer to its own shape. */
 export function lazy<T>(shape: () => JsonShape<T>): JsonShape<T> {
   return {
     encode: (value) => shape().encode(value),
@@ -87,7 +87,7 @@ export function lazy<T>(shape: () => JsonShape<T>): JsonShape<T> {
   };
 }
 
-/** Returns undefined if the field is missing. */
+/** Returns the shape of a field that may be missing, and is then decoded as undefined. */
 export function optional<T>(shape: JsonShape<T>): JsonShape<T | undefined> {
   return {
     encode: (value) => (value === undefined ? undefined : shape.encode(value)),
@@ -95,7 +95,7 @@ export function optional<T>(shape: JsonShape<T>): JsonShape<T | undefined> {
   };
 }
 
-/** The field may be missing. */
+/** Returns the shape of a field that may be missing, and is then decoded as `missing`. */
 export function withDefault<T>(shape: JsonShape<T>, missing: T): JsonShape<T> {
   return {
     encode: shape.encode,
@@ -125,7 +125,7 @@ type Cases<D extends string, U extends Tagged<D>> = {
   readonly [K in U[D]]: JsonFields<Omit<Extract<U, Readonly<Record<D, K>>>, D>>;
 };
 
-/** A union that is distinguished by the field `by`. */
+/** Returns the shape of a discriminated union whose tag is the field named `by`. */
 export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases<D, U>): JsonShape<U> {
   const kinds = new Map(Object.entries<object>(cases).map(([kind, fields]) => [kind, columnsOf(fields)]));
   return {
@@ -175,7 +175,7 @@ function fieldsOf(json: unknown, path: string): Readonly<Record<string, unknown>
   return { ...json };
 }
 
-/** The only type assertion of the table. It is correct because `JsonFields` and `Cases` tie each row to its type. */
+/** The only type assertion in this file. It is safe because `JsonFields` and `Cases` tie each field to its type. */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
 function typed<T>(value: object): T {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion

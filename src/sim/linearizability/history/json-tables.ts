@@ -1,4 +1,4 @@
-/** The JSON forms of operations and answers. Sessions have none yet. */
+/** The JSON forms of operations and answers. Operations on sessions have no JSON form yet. */
 import type {
   Compare,
   Condition,
@@ -101,7 +101,7 @@ const valueOfPut: JsonShape<PutOperation['value']> = {
   decode: bytes.decode,
 };
 
-/** A string of digits, `"keep"`, or nothing. */
+/** The JSON form of a put's lease: a string of digits, `"keep"`, or a missing field. */
 const leaseOfPut: JsonShape<PutOperation['lease']> = {
   encode: (value) => (value === undefined || value === 'keep' ? value : bigint.encode(value)),
   decode: (json, path) => (json === undefined || json === 'keep' ? json : bigint.decode(json, path)),
@@ -147,7 +147,7 @@ const reads = {
   past: { revision: number, read: union<'type', PresentQuery>('type', { get, scan }), filter: noFilter },
 };
 
-/** One member for each type. */
+/** `Operand` with a separate union member for each `type`, as the `union` helper requires. */
 type OperandForm =
   | Extract<Operand, { readonly type: 'value' | 'lease' }>
   | { readonly type: 'version'; readonly number: number }
@@ -162,7 +162,7 @@ const operand: JsonShape<Operand> = union<'type', OperandForm>('type', {
 });
 const compares = list(record<Compare>({ target: range, operator: oneOf('=', '!=', '<', '>'), operand }));
 
-/** Each list may be missing. */
+/** Returns the JSON fields of a transaction. `when`, `do` and `otherwise` may be missing and default to empty lists. */
 function txnOf<Step>(step: JsonShape<Step>): JsonFields<Omit<Txn<Step>, 'type'>> {
   const steps = withDefault(list(step), []);
   return { when: withDefault(compares, []), do: steps, otherwise: steps };

@@ -1,5 +1,6 @@
 /**
- * Keys and values as strings with one character for each byte. They compare, sort and serve as map keys like the bytes.
+ * Returns a key or value as a string with one character for each byte. Such strings compare and sort like the bytes,
+ * and can be keys of a Map.
  */
 import type { Bytes } from '../../../kv/contract/operation.ts';
 
@@ -8,8 +9,8 @@ export function bytesText(bytes: Bytes): string {
 }
 
 /**
- * Returns [from, to) of the keys in the range. `end` is the same as in KeyRange: null means one key, and an empty text
- * means up to the last key.
+ * Returns the indexes [from, to) of the keys in `sorted` that lie in the range. As in KeyRange, an `end` of null means
+ * the single key `start`, and an empty `end` means no upper bound.
  */
 export function keysInRange(sorted: readonly string[], start: string, end: string | null): [number, number] {
   const from = lowerBound(sorted, start);

@@ -1,4 +1,6 @@
-/** A number that can be increased and read. An increment returns the sum; null if it was not recorded. */
+/**
+ * A model of a counter that can be added to and read. The output is the resulting value; null if it was not recorded.
+ */
 import type { Model } from './model.ts';
 
 export type CounterInput = { readonly type: 'add'; readonly by: bigint } | { readonly type: 'read' };

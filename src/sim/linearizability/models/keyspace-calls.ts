@@ -27,7 +27,10 @@ import type { Shown } from './record.ts';
 
 const FOREIGN: KeyspaceOutput = { type: 'foreign' };
 
-/** `keys` must be sorted and contain every key of the operation. */
+/**
+ * Converts an operation to a call of the keyspace model; null if the model does not judge it. `keys` must be sorted and
+ * contain every key of the operation.
+ */
 export function keyspaceCall(
   operation: ClientOperation,
   keys: readonly string[],

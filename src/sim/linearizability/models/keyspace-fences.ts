@@ -1,6 +1,6 @@
 /**
- * Models which writes fences permit. The keys of a line show which token is current. A revision that is not known yet
- * is learnt from the answer.
+ * Models which writes the fences permit. The current token of a line is the create revision of its first key. If the
+ * model does not know that revision yet, it learns it from the answer.
  */
 import type { Revision } from '../../../kv/contract/operation.ts';
 import { behind, linesOver } from '../history/fenced-lines.ts';
@@ -14,7 +14,9 @@ import { createdAt } from './record.ts';
 export type FencedInput = Extract<KeyspaceInput, { readonly fence: unknown }>;
 type FenceInput = Extract<KeyspaceInput, { type: 'fenceSet' | 'fenceRemove' }>;
 
-/** Returns the state if the write was permitted, or null if that is impossible. */
+/**
+ * Assumes that the fences let the write pass. Returns the state with what that reveals, or null if it is impossible.
+ */
 export function passing(
   keys: readonly string[],
   state: KeyspaceState,
@@ -25,7 +27,10 @@ export function passing(
   return fence === null ? state : thatHolds(keys, state, fence.line, fence.token);
 }
 
-/** Returns the state if the write was refused while the token `current` was valid. */
+/**
+ * Assumes that the write was refused with FENCED, naming `current` as the valid token. Returns the state with what that
+ * reveals, or null if such a refusal is impossible.
+ */
 export function barring(
   keys: readonly string[],
   state: KeyspaceState,
@@ -41,7 +46,7 @@ export function barring(
   return held === null || missing === null ? null : thatHolds(keys, held, missing, current);
 }
 
-/** Returns the first line whose token the write needs and does not have. */
+/** Returns the first line that fences one of the write's keys and for which the write carries no token, or null. */
 function lineMissing(keys: readonly string[], fences: Fences, input: FencedInput): string | null {
   if (fences.size === 0) return null;
   const { start, end } =
@@ -50,7 +55,10 @@ function lineMissing(keys: readonly string[], fences: Fences, input: FencedInput
   return missing.toSorted()[0] ?? null;
 }
 
-/** Returns null if another token is current. If `token` is null, there must be none. */
+/**
+ * Assumes that `token` is the line's current token, or that the line is empty if `token` is null. Returns the state
+ * with what that reveals, or null if the state contradicts it.
+ */
 function thatHolds(
   keys: readonly string[],
   state: KeyspaceState,
@@ -74,7 +82,7 @@ export function answeredFence(
   return withFence(state, input);
 }
 
-/** Returns null if nothing changes. */
+/** Returns the state after setting or removing a fence without a known answer; null if that changes nothing. */
 export function unheardFence(state: KeyspaceState, input: FenceInput): KeyspaceState | null {
   const isSame =
     input.type === 'fenceSet'

@@ -1,8 +1,8 @@
-/** The inputs and outputs of the keyspace model. Keys are numbered, and leases have their id. */
+/** The inputs and outputs of the keyspace model. A key is given by its index in the sorted keys, a lease by its id. */
 import type { Compare, Condition, Operand, Revision } from '../../../kv/contract/operation.ts';
 import type { Shown } from './record.ts';
 
-/** A line, in the form of `linearizability/history/fenced-lines.ts`, and a token. */
+/** The fence that a write carries: the key prefix of a line, as text, and a token. null if the write has no fence. */
 export type FenceChoice = { readonly line: string; readonly token: Revision } | null;
 
 export type KeyspaceInput =
@@ -12,11 +12,11 @@ export type KeyspaceInput =
       readonly value: string;
       readonly conditions: readonly Condition[];
       readonly returnPrevious: boolean;
-      /** The lease of the key; NO_LEASE for none. */
+      /** The lease to attach the key to: NO_LEASE for none, or 'keep' for the key's current lease. */
       readonly lease: bigint | 'keep';
       readonly fence: FenceChoice;
     }
-  /** The keys [from, to). `single` means that the operation named one key, so that conditions can hold. */
+  /** Deletes the keys with indexes [from, to). `single` is true if one key was named; only then can conditions hold. */
   | {
       readonly type: 'delete';
       readonly from: number;
@@ -24,7 +24,7 @@ export type KeyspaceInput =
       readonly single: boolean;
       readonly conditions: readonly Condition[];
       readonly returnPrevious: boolean;
-      /** The range in the operation; null means that it ends with the last key. */
+      /** The deleted range as key texts, for checking fences. An `end` of null means no upper bound. */
       readonly range: { readonly start: string; readonly end: string | null };
       readonly fence: FenceChoice;
     }
@@ -41,13 +41,13 @@ export type KeyspaceInput =
       readonly type: 'scan';
       readonly from: number;
       readonly to: number;
-      /** 0 means no limit except that of a page, which the node chooses. */
+      /** The most records to return; 0 means that only the node's own page limit applies. */
       readonly limit: number;
       readonly reverse: boolean;
       readonly keysOnly: boolean;
       readonly countOnly: boolean;
     }
-  /** NO_LEASE stands for an id that the cluster creates. Only clients that were told can use it. */
+  /** Grants a lease. With NO_LEASE the cluster chooses the id, which clients can learn only from the answer. */
   | { readonly type: 'leaseGrant'; readonly lease: bigint }
   | { readonly type: 'leaseRenew'; readonly leases: readonly bigint[] }
   | { readonly type: 'leaseRevoke'; readonly lease: bigint }
@@ -63,7 +63,7 @@ export type KeyspaceInput =
       readonly otherwise: readonly KeyspaceInput[];
     };
 
-/** Compares the keys [from, to). */
+/** A comparison in a transaction, on the keys with indexes [from, to). */
 export interface CompareInput {
   readonly from: number;
   readonly to: number;
@@ -97,7 +97,7 @@ export type KeyspaceOutput =
   | { readonly type: 'txnFailed'; readonly at: string; readonly cause: KeyspaceOutput }
   | { readonly type: 'duplicate' }
   | { readonly type: 'leaseGrant'; readonly lease: bigint }
-  /** One for each requested lease; 0 if it does not exist. */
+  /** The answer to a renewal: the time to live of each requested lease, or 0 if that lease does not exist. */
   | { readonly type: 'leaseRenew'; readonly ttlsMs: readonly number[] }
   | { readonly type: 'leaseRevoke'; readonly deleted: number }
   | { readonly type: 'leaseNotFound'; readonly lease: bigint }
@@ -107,7 +107,7 @@ export type KeyspaceOutput =
   | { readonly type: 'fenceSet' }
   | { readonly type: 'fenceRemove'; readonly removed: boolean }
   | { readonly type: 'past' }
-  /** The revision is compacted or in the future. */
+  /** A read of an earlier revision was refused, because that revision is compacted or in the future. */
   | { readonly type: 'unreadable' }
-  /** An answer that belongs to another kind of operation. */
+  /** An answer that the model never accepts: the reply to an unmodelled operation, or an unmodelled failure. */
   | { readonly type: 'foreign' };

@@ -1,4 +1,4 @@
-/** Models operations on leases. Only their existence is judged, not their time to live. */
+/** Models operations on leases. The model judges whether a lease exists, but not when it should expire. */
 import { hangingOn, isThere, thatHasNo, withEnded, withGranted } from './keyspace-state.ts';
 import type { KeyspaceState } from './keyspace-state.ts';
 import type { KeyspaceInput, KeyspaceOutput } from './keyspace-forms.ts';
@@ -49,7 +49,7 @@ function answeredRenew(
   return after;
 }
 
-/** Returns null if nothing changes, or nothing that a client could see. */
+/** Returns the state after a lease operation without a known answer; null if no client could see any change. */
 export function unheardLease(state: KeyspaceState, input: LeaseInput): KeyspaceState | null {
   switch (input.type) {
     case 'leaseGrant':

@@ -1,8 +1,9 @@
 /**
- * Some keys of the store and their leases. States never change; each operation creates a new one.
+ * The state of the keyspace model: some keys of the store, their leases and the fences. A state is immutable; each
+ * operation creates a new one.
  *
- * The end of a lease without keys has no visible effect, so its time need not be determined. It is recorded when an
- * answer shows it. Only the end of a lease that deletes keys has a place in the order of operations.
+ * The end of a lease without keys has no visible effect, so the model marks such a lease as ended only when an answer
+ * shows it. Only the end of a lease that deletes keys has a place in the order of operations.
  */
 import { NO_FENCES } from '../history/fenced-lines.ts';
 import type { Fences } from '../history/fenced-lines.ts';
@@ -12,13 +13,13 @@ import { ABSENT, leaseOf } from './record.ts';
 import type { KeyState } from './record.ts';
 
 export interface KeyspaceState {
-  /** In the order of the keys. */
+  /** The state of each judged key, in the sorted order of the keys. */
   readonly keys: readonly KeyState[];
   readonly leases: Leases;
   readonly fences: Fences;
 }
 
-/** The ended leases as bits, so that equal sets have equal texts. */
+/** Which leases do not exist. `bits` gives each lease a bit, and `gone` is the bit set, so equal sets print equally. */
 interface Leases {
   readonly bits: ReadonlyMap<bigint, bigint>;
   readonly gone: bigint;
@@ -61,7 +62,7 @@ export function isThere({ leases }: KeyspaceState, lease: bigint): boolean {
   return lease !== NO_LEASE && (leases.gone & bitOf(leases, lease)) === 0n;
 }
 
-/** Always true for a key without a lease. */
+/** Whether a key can be put with this lease: the lease exists, or is NO_LEASE. */
 export function canHangOn(state: KeyspaceState, lease: bigint): boolean {
   return lease === NO_LEASE || isThere(state, lease);
 }
@@ -70,7 +71,7 @@ export function hangingOn({ keys }: KeyspaceState, lease: bigint): number {
   return keys.reduce((count, key) => (leaseOf(key) === lease ? count + 1 : count), 0);
 }
 
-/** The lease ends here, and its keys are deleted. */
+/** Returns the state after the lease has ended and its keys were deleted. */
 export function withEnded({ keys, leases, fences }: KeyspaceState, lease: bigint): KeyspaceState {
   return {
     fences,
@@ -84,7 +85,7 @@ export function withGranted(state: KeyspaceState, lease: bigint): KeyspaceState 
   return { ...state, leases: { ...leases, gone: leases.gone & ~bitOf(leases, lease) } };
 }
 
-/** Returns the state if the lease has ended, or null if a key shows that it has not. */
+/** Assumes that the lease does not exist. Returns the state with the lease ended; null if keys are still attached. */
 export function thatHasNo(state: KeyspaceState, lease: bigint): KeyspaceState | null {
   if (!isThere(state, lease)) return state;
   return hangingOn(state, lease) > 0 ? null : withEnded(state, lease);

@@ -1,7 +1,7 @@
 /**
- * Models transactions. A state may not know a revision, so a condition on revisions may be neither certainly true nor
- * certainly false. Then the answer decides. Without an answer it is taken as true: the other case is the same as if the
- * transaction had not happened, unless `otherwise` writes.
+ * Models transactions. The model may not know a key's revision, so a comparison of revisions may be undecidable. Then
+ * the answer decides. Without an answer the comparison is taken as true, because a false comparison has the same effect
+ * as a transaction that never happened, unless `otherwise` writes.
  */
 import type { Compare, Revision } from '../../../kv/contract/operation.ts';
 import { UNSTATED } from '../history/history.ts';
@@ -16,11 +16,11 @@ export type TxnInput = Extract<KeyspaceInput, { type: 'txn' }>;
 type TxnOutput = Extract<KeyspaceOutput, { type: 'txn' }>;
 type FailedOutput = Extract<KeyspaceOutput, { type: 'txnFailed' }>;
 
-/** How the operations of a transaction are modelled. */
+/** The functions with which the transaction model evaluates each single step of a transaction. */
 export interface Steps {
   answered(state: KeyspaceState, input: KeyspaceInput, output: KeyspaceOutput): KeyspaceState | null;
   unheard(state: KeyspaceState, input: KeyspaceInput): KeyspaceState | null;
-  /** Whether a fence refuses the write. Then the whole transaction fails. */
+  /** Whether a fence refuses the write, which makes the whole transaction fail. */
   isBarred(state: KeyspaceState, input: KeyspaceInput): boolean;
 }
 
@@ -36,7 +36,10 @@ export function answeredTxn(
   return chosen === null ? null : perform(chosen, input, output, output.revision, steps);
 }
 
-/** The conditions of nested transactions are also evaluated before anything is done. */
+/**
+ * Checks that the branches named in the answer are possible, also in nested transactions, whose conditions see the
+ * state before any step. Returns the state with what the conditions reveal, or null.
+ */
 function choose(state: KeyspaceState, input: TxnInput, output: TxnOutput): KeyspaceState | null {
   let after = held(state, input.when, output.succeeded);
   const branch = output.succeeded ? input.do : input.otherwise;
@@ -78,20 +81,23 @@ function perform(
   return after;
 }
 
-/** All changes of a transaction have the same revision. */
+/** Whether a step's result has the transaction's revision, which all changes of a transaction must share. */
 function bears(output: KeyspaceOutput, revision: Revision): boolean {
   if (output.type !== 'put' && output.type !== 'increment') return true;
   return output.revision === UNSTATED || revision === UNSTATED || output.revision === revision;
 }
 
-/** Nothing was changed. The failed step saw the state after the steps before it. */
+/**
+ * Checks a TXN_FAILED answer: the step at `at` must be able to fail in this way after the steps before it. Returns the
+ * state without the transaction's changes, or null if the failure is impossible.
+ */
 function refusedTxn(
   state: KeyspaceState,
   input: TxnInput,
   { at, cause }: FailedOutput,
   steps: Steps,
 ): KeyspaceState | null {
-  // The transaction writes a key twice. This depends only on the request, and the other checker covers it.
+  // Accept DUPLICATE_KEY (a key is written twice) without a check here, because the witness checker verifies it.
   if (cause.type === 'duplicate') return state;
   const path = [...at.matchAll(/(do|otherwise)\[(\d+)\]/gu)];
   let met: KeyspaceState = state;
@@ -119,7 +125,8 @@ export function unheardTxn(state: KeyspaceState, input: TxnInput, steps: Steps):
   let after = known;
   for (const change of changes) {
     const next = steps.unheard(after, change);
-    // A put always changes something unless it is refused, and then the whole transaction had no effect.
+    // A null result for a put, or for a fenced write, means that the step is refused. Then the whole transaction fails
+    // and changes nothing.
     if (next === null && (change.type === 'put' || steps.isBarred(after, change))) return null;
     after = next ?? after;
   }
@@ -137,7 +144,7 @@ function plan(state: KeyspaceState, input: TxnInput, changes: KeyspaceInput[]): 
   return after;
 }
 
-/** Returns null if it cannot be determined. */
+/** Evaluates a comparison. Returns null if the result depends on a revision that the model does not know. */
 function holds(state: KeyspaceState, { from, to, operator, operand }: CompareInput): boolean | null {
   const there = state.keys.slice(from, to).filter((key) => key.type === 'present');
   if (there.length === 0) return holdsOfNone(operator, operand);
@@ -189,7 +196,7 @@ function accepts<T extends string | number | bigint>(
   }
 }
 
-/** A condition of equality that held reveals an unknown revision. */
+/** Returns the state with what a true comparison reveals: `modRevision = n` fills in revisions that were unknown. */
 function learn(state: KeyspaceState, { from, to, operator, operand }: CompareInput): KeyspaceState {
   if (operator !== '=' || operand.type !== 'modRevision') return state;
   const keys = state.keys.map((key, place) => {

@@ -35,7 +35,7 @@ type IncrementInput = Extract<KeyspaceInput, { type: 'increment' }>;
 type ScanInput = Extract<KeyspaceInput, { type: 'scan' }>;
 type PageOutput = Extract<KeyspaceOutput, { type: 'page' }>;
 
-/** `leases` has all leases in the operations. */
+/** Returns the model of the given sorted keys. `leases` must list every lease that the judged operations mention. */
 export function keyspaceModel(
   keys: readonly string[],
   leases: readonly KnownLease[] = [],
@@ -108,12 +108,15 @@ function answeredPut(state: KeyspaceState, input: PutInput, output: KeyspaceOutp
   return told === null ? null : replaced(state, key, afterPut(told, value, output.revision, lease));
 }
 
-/** A put without a lease removes the key from its former lease. */
+/** Returns the lease that the key has after the put. A put without a lease detaches the key from its former lease. */
 function leaseWanted({ lease }: PutInput, before: KeyState): bigint {
   return lease === 'keep' ? leaseOf(before) : lease;
 }
 
-/** The answer shows the current record, for which not all conditions can have held. */
+/**
+ * Checks a CONFLICT answer: its record must match the key's state, and the conditions must be able to fail on it.
+ * Returns the state with what the record reveals, or null.
+ */
 function refused(
   state: KeyspaceState,
   key: number,
@@ -132,7 +135,7 @@ function answeredDelete(
 ): KeyspaceState | null {
   const { from, to, single, conditions, returnPrevious } = input;
   if (output.type === 'conflict') {
-    // Conditions never hold for a range.
+    // A delete of a range conflicts if and only if it has conditions, because conditions hold only for single keys.
     if (!single) return conditions.length > 0 ? state : null;
     return refused(state, from, conditions, output.current);
   }
@@ -163,8 +166,8 @@ function answeredIncrement(
 }
 
 /**
- * A page begins at the start of the range and has no gap. It may end early at the node's own limit in bytes, but is not
- * empty and reports it. A limit of the client must be kept.
+ * Checks a page of a scan. The page must begin at the start of the range, have no gap and respect the client's limit.
+ * It may end early at the node's own limit, but must then have at least one record and set `more`.
  */
 function answeredScan(
   keys: readonly string[],
@@ -181,7 +184,7 @@ function answeredScan(
   return recogniseRecords(keys, state, page, records, !keysOnly);
 }
 
-/** Models an operation without a known answer. Returns null if it changes nothing. */
+/** Returns the state after an operation without a known answer, or null if the operation changes nothing. */
 function unheard(keys: readonly string[], state: KeyspaceState, input: KeyspaceInput): KeyspaceState | null {
   switch (input.type) {
     case 'put':
@@ -237,7 +240,7 @@ function unheardIncrement(state: KeyspaceState, { key, by }: IncrementInput): Ke
   return replaced(state, key, afterPut(before, (number + by).toString(), UNSTATED, leaseOf(before)));
 }
 
-/** One answer for each requested key. */
+/** Matches the records of a get, one for each requested key, with the state. Returns the refined state, or null. */
 function recogniseAll(
   state: KeyspaceState,
   asked: readonly number[],
@@ -253,7 +256,7 @@ function recogniseAll(
   return after;
 }
 
-/** The answer must have exactly the keys at these positions, in this order. */
+/** Checks that `records` are exactly the keys at `places`, in that order. Returns the refined state, or null. */
 function recogniseRecords(
   keys: readonly string[],
   state: KeyspaceState,

@@ -11,10 +11,10 @@ export interface Model<Input, Output, State> {
   /** Returns the state after `input` without a known answer, or null if it changes nothing. */
   unheard(state: State, input: Input): State | null;
 
-  /** Returns equal values for equal states only. The cache of the search depends on it. */
+  /** Returns a value that is equal for two states only if the states are equal. The search's cache is keyed by it. */
   identity(state: State): string | number;
 
-  /** For people. */
+  /** Returns the state as human-readable text, for reports. */
   describe(state: State): string;
 }
 
@@ -23,7 +23,7 @@ export interface Model<Input, Output, State> {
  */
 export interface TimedCall<Input, Output> {
   readonly callMs: number;
-  /** Infinity if there was no answer. */
+  /** When the answer arrived; Infinity if there was no answer. */
   readonly returnMs: number;
   readonly input: Input;
   readonly heard: { readonly output: Output } | null;

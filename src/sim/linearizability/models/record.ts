@@ -1,6 +1,7 @@
 /**
- * The knowledge of one key without relying on the order of revisions. For the search a revision is a name of a change.
- * It becomes known from the answer of the write or from the first read, and must be the same in all later answers.
+ * What the search knows about one key. The search does not rely on the order of revisions; it treats a revision only as
+ * the label of a change. A revision becomes known from the answer of the write or from the first read, and must be the
+ * same in all later answers.
  *
  *   put answered with revision 7   modified 7, created 7, version 1
  *   put without an answer          modified ?, created 7, version 2
@@ -23,15 +24,15 @@ export interface Present {
   readonly value: string;
   /** The number of puts since the key was created. Always known, because the store was empty at the start. */
   readonly version: number;
-  /** UNSTATED while it is unknown. */
+  /** The key's create revision; UNSTATED until an answer reveals it. */
   readonly created: Revision;
   readonly modified: Revision;
-  /** NO_LEASE if the key has none. */
+  /** The lease that the key is attached to; NO_LEASE if it has none. */
   readonly lease: bigint;
   readonly identity: string;
 }
 
-/** A record in an answer. */
+/** A record as it appears in an answer, with key and value as text. */
 export interface Shown {
   readonly key: string;
   readonly value: string;
@@ -45,7 +46,7 @@ export const ABSENT: Absent = { type: 'absent', identity: '' };
 
 export function present(facts: Omit<Present, 'type' | 'identity'>): Present {
   const { value, version, created, modified, lease } = facts;
-  // With its length first, a value cannot be confused with what follows.
+  // The value is prefixed with its length, so that concatenated identities of several keys are unambiguous.
   const identity = `${modified}.${created}.${version}.${lease}.${value.length}.${value}`;
   return { type: 'present', value, version, created, modified, lease, identity };
 }
@@ -55,7 +56,7 @@ export function shown(record: KvRecord): Shown {
   return { key: bytesText(record.key), value: bytesText(record.value), version, created, modified, lease };
 }
 
-/** Returns the lease of a key. */
+/** Returns the lease that the key is attached to; NO_LEASE if the key is absent or has no lease. */
 export function leaseOf(key: KeyState): bigint {
   return key.type === 'absent' ? NO_LEASE : key.lease;
 }
@@ -65,7 +66,9 @@ export function afterPut(before: KeyState, value: string, modified: Revision, le
   return present({ value, version: before.version + 1, created: before.created, modified, lease });
 }
 
-/** Returns the state of the key after an answer has shown it, or null if the answer is impossible. */
+/**
+ * Matches a record in an answer with the key's state. Returns the state with any revisions learnt; null on a mismatch.
+ */
 export function recognise(state: KeyState, answer: Shown | null, withValue = true): KeyState | null {
   if (answer === null || state.type === 'absent')
     return answer === null && state.type === 'absent' ? state : null;
@@ -74,7 +77,7 @@ export function recognise(state: KeyState, answer: Shown | null, withValue = tru
   return named(state, answer.created, answer.modified);
 }
 
-/** Returns the state of the key if all conditions held, or null if one cannot have held. */
+/** Assumes that all conditions held. Returns the key's state with any revision learnt, or null if one cannot hold. */
 export function thatMeets(state: KeyState, conditions: readonly Condition[]): KeyState | null {
   let met: KeyState | null = state;
   for (const condition of conditions) {
@@ -92,23 +95,26 @@ function meets(state: KeyState, condition: Condition): KeyState | null {
     case 'version':
       return state.type === 'present' && state.version === condition.version ? state : null;
     case 'revision':
-      // No change has the revision 0, so no record matches it.
+      // A condition on revision 0 never holds: no record has it. Checked here because `named` reads 0 as UNSTATED.
       if (state.type === 'absent' || condition.modRevision === 0) return null;
       return named(state, UNSTATED, condition.modRevision);
   }
 }
 
-/** Returns the state of the key if it was created at this revision, or null if it was not. */
+/** Assumes that the key was created at this revision. Returns its state with that fact, or null if it is impossible. */
 export function createdAt(state: KeyState, revision: Revision): KeyState | null {
   return state.type === 'absent' ? null : named(state, revision, UNSTATED);
 }
 
-/** Whether all conditions certainly hold. An unknown revision may be any. */
+/** Whether all conditions certainly hold. A condition on a revision that is still unknown is not certain. */
 export function surelyMeets(state: KeyState, conditions: readonly Condition[]): boolean {
   return thatMeets(state, conditions) === state;
 }
 
-/** A record with version 1 was created by its last put. */
+/**
+ * Merges reported create and mod revisions into a key's state; returns null on a contradiction. At version 1 the two
+ * revisions must be equal, so either reveals the other.
+ */
 function named(state: Present, createdNow: Revision, modifiedNow: Revision): Present | null {
   let created = unify(state.created, createdNow);
   let modified = unify(state.modified, modifiedNow);
@@ -123,7 +129,9 @@ function named(state: Present, createdNow: Revision, modifiedNow: Revision): Pre
   return present({ ...state, created, modified });
 }
 
-/** Returns the known value of the two, UNSTATED if both are unknown, or null if they contradict each other. */
+/**
+ * Merges two numbers that may be UNSTATED. Returns the known one, UNSTATED if neither is known, or null if they differ.
+ */
 function unify(known: number, told: number): number | null {
   if (told === UNSTATED) return known;
   return known === UNSTATED || known === told ? told : null;

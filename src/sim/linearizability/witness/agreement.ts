@@ -48,9 +48,9 @@ export function sameOperation(a: Operation, b: Operation): boolean {
   return a.type === b.type && operationName(a) === operationName(b);
 }
 
-/** Returns the same text for equal operations only. */
+/** Returns a text that identifies the operation's content, for use as a map key. */
 export function operationName(operation: Operation): string {
-  // A replacer gets a Buffer only after its `toJSON`, so this reads the original value.
+  // Read the original value through `this`, because the replacer's argument has already passed `Buffer.toJSON`.
   return JSON.stringify(operation, function plain(this: Readonly<Record<string, unknown>>, name: string) {
     const part = this[name];
     if (part instanceof Uint8Array) return bytesText(part);
@@ -61,7 +61,9 @@ export function operationName(operation: Operation): string {
   });
 }
 
-/** Sorts optional fields, which recorders may write in another order than the decoder of the log. */
+/**
+ * Returns the object with its fields sorted: a recorder may order optional fields differently from the log's decoder.
+ */
 function inOrder(part: object): object {
   return Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
@@ -120,7 +122,7 @@ function agreeOnStep(replayed: StepResult, told: StepResult | undefined): boolea
       return agreeOnRecords(replayed.records, told.records);
     case 'past':
       if (told?.type !== 'past' || !agreeOnStep(replayed.result, told.result)) return false;
-      // A page may also continue after a key that does not exist.
+      // Compare only whether `resume` is set, not its value: a node may resume a page after a key that does not exist.
       return (replayed.resume === null) === (told.resume === null);
     case 'put':
     case 'delete':
@@ -151,7 +153,7 @@ function agreeOnFailure(replayed: Failure, told: Failure): boolean {
   return replayed.code === told.code;
 }
 
-/** `replay` must be at the state that was read, which may be an earlier one. */
+/** Whether a read's result matches the replay, which must be at the revision that the read shows. */
 export function agreeOnAnswer(replay: Replay, query: Query, told: QueryResult): boolean {
   switch (query.type) {
     case 'get':
@@ -172,8 +174,8 @@ export function agreeOnAnswer(replay: Replay, query: Query, told: QueryResult): 
 }
 
 /**
- * If one revision had several floors, only the answer shows which one the read used. floors.ts checks whether it is
- * possible.
+ * Returns the compaction floor in a transaction's COMPACTED failure, or null. The floor can change within one revision,
+ * so only the answer shows which floor the read saw. floors.ts checks that this floor is possible.
  */
 function floorTold(told: QueryResult): Revision | null {
   if (told.type !== 'failure' || told.failure.code !== 'TXN_FAILED') return null;
@@ -185,7 +187,9 @@ function agreeOnGet(replay: Replay, { keys }: GetQuery, told: QueryResult): bool
   return keys.every((key, slot) => agreeOnRecord(replay.find(key), told.records[slot] ?? null));
 }
 
-/** A page may end early at the node's own limit of bytes or records. Then it must report this and not be empty. */
+/**
+ * Whether a page of a scan is correct. It may end early at the node's limit, but must then set `more` and not be empty.
+ */
 function agreeOnPage(inRange: readonly KvRecord[], query: ScanQuery, told: ScanResult): boolean {
   const { count, more } = told;
   if (query.countOnly) return count === inRange.length && told.records.length === 0 && !more;
@@ -193,7 +197,7 @@ function agreeOnPage(inRange: readonly KvRecord[], query: ScanQuery, told: ScanR
   return agreeOnShown((query.reverse ? inRange.toReversed() : [...inRange]).slice(0, count), query, told);
 }
 
-/** A page of an earlier revision may be empty without being the last. It must be complete up to `resume`. */
+/** Whether a page of a scan of an earlier revision has exactly the records up to `resume`. It may be empty. */
 function agreeOnPast(replay: Replay, query: ScanQuery, told: ScanResult, resume: Bytes | null): boolean {
   if (told.more !== (resume !== null)) return false;
   const inRange = replay.list(query.range);

@@ -17,7 +17,7 @@ export interface AckedWrite {
   readonly reply: Reply;
 }
 
-/** `acked` must be ordered by the time of the call. */
+/** Assigns each acknowledged write to its request in the log. `acked` must be ordered by call time. */
 export function claimAcknowledged(
   acked: readonly AckedWrite[],
   slots: readonly Slot[],
@@ -47,8 +47,8 @@ function claimsChange({ write, reply }: AckedWrite, change: Slot | null): boolea
 type Change = 'yes' | 'no' | 'maybe';
 
 /**
- * Returns whether the answer says that something has changed. An increment by 0 changes something only if it creates
- * its key.
+ * Returns whether the reply shows that the write created a revision. An increment by 0 gives 'maybe', because it
+ * changes something only if it creates its key.
  */
 function changeIn(asked: Operation, reply: Reply): Change {
   switch (reply.type) {
@@ -111,8 +111,9 @@ function claimChange({ write, reply }: AckedWrite, slot: Slot | null, findings: 
 }
 
 /**
- * Leases, fences and the compaction floor change within a revision, so equal requests at one revision can have
- * different replies. A client gets any request with the reply that it received. Returns false if there is none.
+ * Assigns a write that created no revision to an equal request in the log, with the same revision and reply. The
+ * replies must be compared, because leases, fences and the compaction floor change within a revision. Returns false if
+ * there is no such request.
  */
 function claimQuiet({ write, reply }: AckedWrite, quiet: ReadonlyMap<string, Slot[]>): boolean {
   const equal = quiet.get(quietName(write.operation, reply)) ?? [];
@@ -123,7 +124,10 @@ function claimQuiet({ write, reply }: AckedWrite, quiet: ReadonlyMap<string, Slo
   return true;
 }
 
-/** Called after all other requests are assigned, so that one wrong answer is reported once. */
+/**
+ * Reports a write for which `claimQuiet` found no request with its reply. It runs after all other acknowledged writes
+ * are assigned, so that one wrong answer causes only one finding.
+ */
 function refuteQuiet(
   { write, reply }: AckedWrite,
   quiet: ReadonlyMap<string, Slot[]>,
@@ -141,9 +145,9 @@ function refuteQuiet(
 }
 
 /**
- * Assigns each remaining request, in order, to the operation with an unknown outcome that has the same content and was
- * called first. An earlier call has more possible positions. So if any assignment respects real time, this one does. A
- * remaining compaction is the leader's own, even if a client later asks for the same one.
+ * Assigns each remaining request of the log, in order, to the earliest-called write with the same content and an
+ * unknown outcome. An earlier call has more possible positions, so if any assignment respects real time, this one does.
+ * A compaction that stays unassigned is taken to be the leader's own.
  */
 export function claimUnknown(
   history: History,

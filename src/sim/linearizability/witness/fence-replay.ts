@@ -1,4 +1,4 @@
-/** A second, minimal implementation of fences and tickets. The records show which tickets are in a line. */
+/** An independent, minimal implementation of fences and tickets, for the witness checker's replay of the log. */
 import type { FenceOperation, Reply, Revision, WriteOperation } from '../../../kv/contract/operation.ts';
 import { linesOver, ticketDigits } from '../history/fenced-lines.ts';
 import { bytesText } from '../history/text.ts';
@@ -17,7 +17,7 @@ export class FenceReplay {
     return { type: 'fenceSet', revision };
   }
 
-  /** Returns the line whose token the write lacks, or null. */
+  /** Returns a line (lock) whose current token the write needs but does not carry; null if the write is permitted. */
   lineAgainst(write: WriteOperation, tokenOf: TokenOf): string | null {
     const line = write.fence === undefined ? null : bytesText(write.fence.line);
     if (line !== null && tokenOf(line) !== write.fence?.token) return line;
@@ -28,7 +28,7 @@ export class FenceReplay {
   }
 }
 
-/** Returns the put that the ticket is at `revision`. */
+/** Converts the put of a ticket to an ordinary put whose key ends with `revision`. Other writes are unchanged. */
 export function numbered(write: WriteOperation, revision: Revision): WriteOperation {
   if (write.type !== 'put' || write.ticket === undefined) return write;
   const { ticket: _, ...put } = write;

@@ -1,4 +1,4 @@
-/** For each time, the furthest position in the order that had certainly been reached, and by which operation. */
+/** Finds, for any time, the operation with the highest position in the log's order among those that had returned. */
 import type { ClientOperation } from '../history/history.ts';
 import { lowerBoundOf } from './lower-bound.ts';
 
@@ -16,7 +16,7 @@ const NOTHING: Furthest = { position: -Infinity, operation: null };
 
 export class Finished {
   readonly #returns: Float64Array;
-  /** For each return, the furthest of all operations that had returned by then. */
+  /** For each entry of `#returns`, the operation with the highest position among all that had returned by then. */
   readonly #furthest: readonly Furthest[];
 
   constructor(placed: readonly Placed[]) {
@@ -29,7 +29,7 @@ export class Finished {
     });
   }
 
-  /** Intervals include their ends, so an operation that returns at exactly this time has not finished before it. */
+  /** Returns the operation with the highest position among those that returned strictly before `callMs`. */
   before(callMs: number): Furthest {
     return this.#furthest[lowerBoundOf(this.#returns, callMs) - 1] ?? NOTHING;
   }

@@ -1,6 +1,7 @@
 /**
- * Which earlier revisions could be read at which time. A compaction has no revision of its own. So a read at the same
- * revision may have found the floor before it or the one after it. At any later revision it is certain.
+ * Checks reads of earlier revisions against the compaction floor. A compaction creates no revision, so a read served at
+ * the compaction's revision may have seen the old floor or the new one. A read served at a later revision must have
+ * seen the new floor.
  */
 import type { Failure, Revision } from '../../../kv/contract/operation.ts';
 import { describeOperation } from '../history/describe.ts';
@@ -26,13 +27,15 @@ function faultOf({ read: { query }, answer }: AnsweredRead, floors: Floors): str
       ? null
       : 'the state gives no reason for this failure';
   }
-  // The current state can be read in any case.
+  // A successful read is valid at or above the floor, and also at the current revision, even if that is below the
+  // floor.
   if (query.type !== 'past' || query.revision >= Math.min(revision, floors.surelyAt(revision))) return null;
   return `all below revision ${floors.surelyAt(revision)} was compacted by then`;
 }
 
 /**
- * Only reads of other revisions can be refused: above the current one, or below a floor that was already in the log.
+ * Whether a read was rightly refused: it must ask for a future revision, or for a revision below a compaction floor
+ * that the log had set by then.
  */
 function isJustified(
   query: AnsweredRead['read']['query'],
@@ -42,7 +45,7 @@ function isJustified(
 ): boolean {
   if (query.type === 'txn') {
     if (failure.code !== 'TXN_FAILED') return false;
-    // The replay has checked which step failed and why. It took only the floor from the answer.
+    // The replay has verified which step failed and why, but it trusted the floor in the answer. Check that floor here.
     return failure.cause.code !== 'COMPACTED' || floors.wasSet(failure.cause.floor, revision);
   }
   if (query.type !== 'past') return false;
@@ -53,7 +56,7 @@ function isJustified(
 
 class Floors {
   readonly #setAt = new Map<Revision, Revision>();
-  /** Both lists are ascending, in the order of the log. */
+  /** The revision at which each compaction ran; `#floors` has the floor that it set. Both lists are ascending. */
   readonly #revisions: Float64Array;
   readonly #floors: readonly Revision[];
 
@@ -64,12 +67,12 @@ class Floors {
     this.#floors = set.map(({ floor }) => floor);
   }
 
-  /** Whether a state at that revision can have this floor. */
+  /** Whether a compaction at or before `revision` has set exactly this floor. */
   wasSet(floor: Revision, revision: Revision): boolean {
     return (this.#setAt.get(floor) ?? Infinity) <= revision;
   }
 
-  /** Returns a floor that every state at that revision has reached. */
+  /** Returns the floor that was set before `revision` was created, which every read at that revision must respect. */
   surelyAt(revision: Revision): Revision {
     return this.#floors[lowerBoundOf(this.#revisions, revision) - 1] ?? 0;
   }

@@ -1,4 +1,4 @@
-/** A second, minimal implementation of leases. The records show which keys belong to them. */
+/** An independent, minimal implementation of leases for the replay. It tracks their deadlines, but not their keys. */
 import type { LeaseOperation } from '../../../kv/contract/operation.ts';
 import type { CommittedEntry } from '../history/history.ts';
 
@@ -9,7 +9,7 @@ interface Lease {
   deadlineMs: number;
 }
 
-/** If the request chooses no id, it is made from the position in the log. */
+/** Returns the id of a granted lease: the id in the request or, if that is 0, one derived from its place in the log. */
 export function grantedId(chosen: bigint, { index, ordinal }: Pick<Place, 'index' | 'ordinal'>): bigint {
   return chosen === 0n ? (BigInt(index) << 20n) + BigInt(ordinal) : chosen;
 }
@@ -26,12 +26,12 @@ export class LeaseReplay {
     return this.#leases.has(id);
   }
 
-  /** Returns 0 if there is no such lease. */
+  /** Returns the lease's time to live, or 0 if there is no such lease. */
   ttlMs(id: bigint): number {
     return this.#leases.get(id)?.ttlMs ?? 0;
   }
 
-  /** Returns the leases that the operation ends. */
+  /** Applies a lease operation and returns the ids of the leases that it ends. */
   apply(operation: LeaseOperation, { index, term, ordinal }: Place): readonly bigint[] {
     switch (operation.type) {
       case 'leaseGrant': {

@@ -1,7 +1,7 @@
 import type { Operation, TxnStep } from '../../../kv/contract/operation.ts';
 import { NODE_RECORDS } from '../../../wire/node-records.ts';
 
-/** Whether a node itself has written this: a record of a failover, a drill or a backup. No client asked for it. */
+/** Whether a node, not a client, has issued this write: a transaction that records a failover, a drill or a backup. */
 export function isOfNode(operation: Operation): boolean {
   return operation.type === 'txn' && operation.do.length > 0 && operation.do.every(changesNodeRecord);
 }

@@ -1,4 +1,4 @@
-/** Checks reads: the revision that each answer shows, and everything required of it except its content. */
+/** Checks answered reads: their content against the replay, their consistency level, and their revision. */
 import type { Revision } from '../../../kv/contract/operation.ts';
 import { isLinearizable } from '../../../wire/read-level.ts';
 import { MalformedHistory } from '../history/assumptions.ts';
@@ -15,7 +15,7 @@ import type { Findings } from './violation.ts';
 export interface AnsweredRead {
   readonly read: ReadOperation;
   readonly answer: Answer;
-  /** The revision of the state in the answer: its own, or the requested earlier one. null if it shows no state. */
+  /** The revision whose data the answer shows: the current one, or the requested earlier one. null for a refusal. */
   readonly shown: Revision | null;
 }
 
@@ -35,14 +35,14 @@ export function answeredReads(history: History): AnsweredRead[] {
 }
 
 function shownRevision({ query }: ReadOperation, { result, revision }: Answer): Revision | null {
-  // The reason why a transaction failed depends on the state.
+  // Even a failed transaction shows the current state, because the reason for its failure depends on that state.
   if (query.type === 'txn') return revision;
   if (result.type === 'failure') return null;
   if (query.type !== 'past') return revision;
   return query.filter === undefined ? query.revision : notModelled('a filter of revisions');
 }
 
-/** `replay` must be at the revision that the read shows, or at the last one before it. */
+/** Adds a finding if the read's result differs from the replay, which must be at the revision that the read shows. */
 export function compareRead(replay: Replay, { read, answer, shown }: AnsweredRead, findings: Findings): void {
   if (shown === replay.revision && agreeOnAnswer(replay, read.query, answer.result)) return;
   const message = `at revision ${shown} the log has something else: ${describeOperation(read)}`;
@@ -62,8 +62,8 @@ export function checkContract({ read, answer }: AnsweredRead, findings: Findings
 }
 
 /**
- * A read at any level shows a state that existed: all changes in it had been called by then. `last` is the last
- * revision of the log.
+ * Checks that no read, at any level, shows the future: every write in the state that it shows was called before the
+ * read returned. `last` is the last revision of the log.
  */
 export function checkFuture(
   reads: readonly AnsweredRead[],

@@ -1,6 +1,6 @@
 /**
- * Executes transactions on the replay: first it selects the branches, then it executes the steps, and undoes them if
- * one fails.
+ * Executes a transaction on the replay: first selects all branches, including nested ones, then executes the steps
+ * until one fails. After a failure the caller must undo the changes.
  */
 import type {
   Bytes,
@@ -24,16 +24,16 @@ import type { Readable } from './versions.ts';
 /** What a transaction needs from the replay. */
 export interface TxnStore extends Readable {
   readonly revision: number;
-  /** Returns the state right after that revision, which must not be in the future. */
+  /** Returns a view of the state at an earlier or the current revision. */
   at(revision: number): Readable;
   apply(operation: WriteOperation): Reply;
-  /** Returns the put that the ticket is now. */
+  /** Converts the put of a ticket to an ordinary put whose key ends with the transaction's revision. */
   numbered(write: WriteOperation): WriteOperation;
   /** Whether the transaction has already changed the key. */
   changed(key: Bytes): boolean;
 }
 
-/** The same as in src/kv: a page in the log must not depend on a node's settings. */
+/** The most records that a scan in a transaction returns. It is fixed, as in src/kv, so that all nodes reply alike. */
 const PAGE_RECORDS_MAX = 1_000;
 
 type Plan = { readonly branch: 'do' | 'otherwise'; readonly steps: readonly (TxnStep | Plan)[] };
@@ -43,7 +43,7 @@ interface Course {
   readonly store: TxnStore;
   /** The oldest revision that can be read. */
   readonly floor: number;
-  /** The keys that were put so far. */
+  /** The keys that the transaction has put or incremented so far, for detecting DUPLICATE_KEY. */
   readonly put: Set<string>;
 }
 

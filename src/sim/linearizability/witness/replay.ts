@@ -29,7 +29,7 @@ import { Versions } from './versions.ts';
 
 const NO_LEASE = 0n;
 
-/** A lease that has ended. */
+/** A lease that has ended, and the number of keys that were deleted with it. */
 export interface Ended {
   readonly lease: bigint;
   readonly deleted: number;
@@ -45,7 +45,7 @@ export class Replay {
   #transaction: { readonly start: number; readonly before: Map<string, KvRecord | null> } | null = null;
   readonly #versions = new Versions();
   readonly #fences = new FenceReplay();
-  /** The sorted keys. Created for the first range, so that histories without ranges do not pay for it. */
+  /** The keys in sorted order, or null until a range needs them, so that histories without ranges skip the sorting. */
   #sorted: string[] | null = null;
 
   get floor(): number {
@@ -69,7 +69,7 @@ export class Replay {
     return keys.map((key) => this.#records.get(key)).filter((record) => record !== undefined);
   }
 
-  /** Returns the leases that ended. Operations of the leader have no reply. */
+  /** Applies a lease operation. Returns the leases that ended, and the reply, which is null for a leader's expiry. */
   applyLease(operation: LeaseOperation, place: Place): { ended: readonly Ended[]; reply: Reply | null } {
     const isFree = operation.type !== 'leaseGrant' || !this.leases.has(operation.id);
     const ended = this.leases.apply(operation, place).map((lease) => {
@@ -122,7 +122,7 @@ export class Replay {
     }
   }
 
-  /** Returns the put that the ticket is now. */
+  /** Converts the put of a ticket to an ordinary put whose key ends with the revision that the write will get. */
   numbered(write: WriteOperation): WriteOperation {
     return numbered(write, (this.#transaction?.start ?? this.#revision) + 1);
   }
@@ -176,7 +176,7 @@ export class Replay {
     return this.#failure(outcome);
   }
 
-  /** Assigns a revision to a change. Each change has its own, but all changes of a transaction share one. */
+  /** Advances the revision for a change. All changes of one transaction share one revision. */
   #change(): void {
     this.#revision = (this.#transaction?.start ?? this.#revision) + 1;
   }
@@ -201,7 +201,7 @@ export class Replay {
 
   #delete({ target, conditions, returnPrevious }: Extract<Operation, { type: 'delete' }>): Reply {
     const found = this.list(target);
-    // Conditions never hold for a range.
+    // Conditions can hold only for a single key, so a range delete with conditions always conflicts.
     const current = target.end === null ? (found[0] ?? null) : null;
     if (!conditions.every((condition) => target.end === null && holds(condition, current))) {
       return this.#conflict(current);

@@ -1,7 +1,7 @@
 /**
- * A second, minimal implementation of sessions: which requests in the log take effect, and which are repetitions or too
- * late. It shares no code with src/kv. Of all limits it knows only the number of sessions, because the simulated
- * clients stay below the others.
+ * An independent, minimal implementation of sessions, which decides which requests in the log take effect and which are
+ * duplicates or come too late. It shares no code with src/kv. The only limit that it models is the number of sessions,
+ * because the simulated clients stay below the other limits.
  */
 import type { CommittedEntry } from '../history/history.ts';
 import type { Request } from '../../../kv/contract/request.ts';
@@ -11,7 +11,7 @@ interface Session {
   readonly ttlMs: number;
   deadlineMs: number;
   acknowledgedThrough: number;
-  /** Applied, or resolved as never to be applied. */
+  /** The sequence numbers that were applied, or were resolved as never to be applied. */
   readonly settled: Set<number>;
 }
 
@@ -26,7 +26,10 @@ export class SessionReplay {
     this.#sessionsMax = sessionsMax;
   }
 
-  /** Returns false for repetitions, for requests that are too late, and for operations on sessions. */
+  /**
+   * Returns whether the replay must execute the request: false for duplicates, for requests that come too late, and for
+   * operations on sessions, which this method applies itself.
+   */
   isDone(request: Request, place: Place, ordinal: number): boolean {
     if (this.#keeps(request, place, ordinal)) return false;
     return request.session === 0n || this.#isDue(request);
@@ -46,7 +49,7 @@ export class SessionReplay {
     return true;
   }
 
-  /** A session of another caller does not count. Addresses are not distinguished. */
+  /** Returns the session if it exists and the caller may use it. All callers identified by address count as one. */
   #owned(id: bigint, caller: string): Session | undefined {
     const session = this.#sessions.get(id);
     const owner = session?.caller;
@@ -54,13 +57,13 @@ export class SessionReplay {
     return isOwn ? session : undefined;
   }
 
-  /** A caller may open another session while it has fewer than are still free. */
+  /** Whether the caller may open a session: it must own fewer sessions than the cluster still has room for. */
   #hasRoom(caller: string): boolean {
     const own = [...this.#sessions.values()].filter((session) => session.caller === caller).length;
     return own < this.#sessionsMax - this.#sessions.size;
   }
 
-  /** Returns true for operations on sessions. */
+  /** Applies the request and returns true if it is an operation on sessions; otherwise returns false. */
   #keeps({ operation, caller }: Request, { index, term }: Place, ordinal: number): boolean {
     switch (operation.type) {
       case 'sessionOpen': {

@@ -14,7 +14,7 @@ import type { Findings } from './violation.ts';
 /** The result of the replay. */
 export interface Replayed {
   readonly slots: Slot[];
-  /** The positions of leases that ended without a request of a client and deleted keys. */
+  /** The ends of leases that deleted keys and that no recorded request caused, each with its position in the order. */
   readonly leaseEnds: readonly LeaseEnd[];
   /** The last revision. It may be higher than that of the last request if leases ended after it. */
   readonly revision: Revision;
@@ -46,8 +46,8 @@ export function positionSeenAt(revision: number): number {
 }
 
 /**
- * Replays the log and compares each read with the state that it shows. `isRecorded` selects the operations on leases
- * that clients record.
+ * Replays the log and compares each read with the state at its revision. `isRecorded` returns whether the history
+ * records this kind of lease operation; only recorded kinds become slots.
  */
 export function replayLog(
   log: CommittedLog,
@@ -72,7 +72,7 @@ export function replayLog(
     replay.leases.entryBegins(clusterTimeMs);
     for (const [ordinal, request] of requests.entries()) {
       const before = replay.revision;
-      // The state does not change until the next change, so reads at this revision can be compared now.
+      // Compare the reads at the current revision now, before the next request changes the state.
       compareUpTo(before);
       const { operation } = request;
       if (!sessions.isDone(request, { index, term }, ordinal)) continue;
@@ -99,7 +99,7 @@ export function replayLog(
   return { slots, leaseEnds, revision: replay.revision };
 }
 
-/** A reply has the revision that its operation created, or the current one. */
+/** Returns the slot of an executed request. The request made a change if its reply's revision is above `before`. */
 function slotOf(done: Pick<Slot, 'index' | 'ordinal' | 'operation' | 'reply'>, before: Revision): Slot {
   const { revision } = done.reply;
   const changed = revision > before;
@@ -111,7 +111,7 @@ function isLease(operation: Operation): operation is LeaseOperation {
   return operation.type.startsWith('lease');
 }
 
-/** Each lease that ends creates its own revision, which can be read later. */
+/** Splits an expiry of several leases into one operation each, since each can create a revision that reads may show. */
 function oneByOne(operation: LeaseOperation): readonly LeaseOperation[] {
   if (operation.type !== 'leaseExpire') return [operation];
   return operation.ids.map((id) => ({ ...operation, ids: [id] }));

@@ -1,4 +1,4 @@
-/** Every version of each key, so that any revision can be read. Nothing is deleted. */
+/** Keeps every version of each key, so that the replay can read any revision. Compactions delete nothing here. */
 import type { Bytes, KeyRange, KvRecord } from '../../../kv/contract/operation.ts';
 import { bytesText, keysInRange } from '../history/text.ts';
 
@@ -11,12 +11,12 @@ export interface Readable {
 
 interface Version {
   readonly revision: number;
-  /** null if the key was deleted. */
+  /** The key's record at this revision; null if this revision deleted the key. */
   readonly record: KvRecord | null;
 }
 
 export class Versions {
-  /** The oldest first. */
+  /** The versions of each key, oldest first. */
   readonly #ofKey = new Map<string, Version[]>();
 
   add(text: string, revision: number, record: KvRecord | null): void {

@@ -1,29 +1,29 @@
 /**
- * The findings of the checker that follows the log. The names of the laws do not change, because reports and tests use
- * them.
+ * The violations that the witness checker, which replays the log, can find. Keep the names of the laws stable, because
+ * reports and tests use them.
  */
 export type WitnessLaw =
-  /** Index, term and cluster time of the log increase. */
+  /** Along the log, the index increases, and term and cluster time never decrease. */
   | 'log in order'
   /** Every acknowledged write is in the log, at its revision. */
   | 'acknowledged is in the log'
-  /** Every reply is the same as in the replay. */
+  /** Every reply that a client got equals the reply that the replay of the log calculates. */
   | 'reply as replayed'
   /** Each revision belongs to one write. */
   | 'revision used once'
-  /** An operation of a client is applied once. */
+  /** A client's write is applied at most once. */
   | 'applied once'
-  /** A failed operation is not in the log. */
+  /** A write that was reported as not applied is not in the log. */
   | 'failed is not applied'
-  /** Every request in the log belongs to an operation. */
+  /** Every request in the log was sent by a client in the history, except for the nodes' own writes. */
   | 'every applied write was requested'
-  /** A read returns the content at its revision. */
+  /** A read returns what the replay of the log has at the read's revision. */
   | 'read as replayed'
-  /** A read shows no change that was called after it. */
+  /** A read shows no write that was called only after the read returned. */
   | 'no read of a later revision'
-  /** A read has at least the requested level and revision. */
+  /** A read is served at least at the requested consistency level and minimum revision. */
   | 'read contract'
-  /** An operation comes after all that had finished when it began. */
+  /** An operation is ordered after all operations that had returned before it was called. */
   | 'real-time order';
 
 export interface Violation {
@@ -32,7 +32,7 @@ export interface Violation {
   readonly callIds: readonly number[];
 }
 
-/** Counts all findings and keeps the first. */
+/** Counts all violations and keeps the first 20 for the report. */
 export class Findings {
   readonly violations: Violation[] = [];
   count = 0;

@@ -1,7 +1,7 @@
 /**
- * The second checker. The committed log gives the order of all operations, the replies show the position of each
- * operation, and a replay gives the answer that each must have got. It takes O(n log n), so it can check runs of any
- * length. It does not trust the server: a reply that differs from the replay is a finding.
+ * The linearizability checker that uses the log. The committed log gives the order of all operations, the replies show
+ * the position of each operation, and a replay gives the answer that each must have got. It takes O(n log n), so it can
+ * check runs of any length. It does not trust the server: a reply that differs from the replay is a finding.
  *
  * The caller guarantees that the log is complete: from the first entry to after the last operation of the history.
  */
@@ -25,12 +25,12 @@ import { Findings } from './violation.ts';
 import type { Violation } from './violation.ts';
 
 export type WitnessVerdict =
-  /** `slots` is the log with the operation of each request. */
+  /** The history is legal. `slots` lists the log's requests, each with the client operation that sent it. */
   | { readonly type: 'legal'; readonly slots: readonly Slot[]; readonly leaseEnds: readonly LeaseEnd[] }
   | { readonly type: 'illegal'; readonly violations: readonly Violation[]; readonly violationCount: number };
 
 export interface WitnessOptions {
-  /** The cluster's limit. @default 10,000 */
+  /** The most sessions that the cluster allows. The replay needs it to refuse the same sessions. @default 10,000 */
   readonly sessionsMax?: number;
 }
 
@@ -58,7 +58,7 @@ export function checkWitness(
   return { type: 'illegal', violations: findings.violations, violationCount: findings.count };
 }
 
-/** Ordered by the time of the call. */
+/** Returns the acknowledged writes with their replies, ordered by call time. */
 function acknowledged(history: History): AckedWrite[] {
   const acked: AckedWrite[] = [];
   for (const write of history) {
@@ -74,7 +74,7 @@ function acknowledged(history: History): AckedWrite[] {
   return acked.toSorted((a, b) => a.write.callMs - b.write.callMs);
 }
 
-/** Local and bounded reads have no position in the order, because they do not guarantee one. */
+/** Returns the writes and linearizable reads with their positions. Other reads guarantee no order and are left out. */
 function placedOf(slots: readonly Slot[], reads: readonly AnsweredRead[]): Placed[] {
   const placed: Placed[] = [];
   for (const { owner, position } of slots) {
