@@ -24,10 +24,10 @@ type Handlers = {
   readonly [T in Message['type']]: (core: Core, message: MessageOf<T>, now: Millis) => void;
 };
 
-/** For messages that mean nothing any more: late, repeated, or for a role that has ended. */
+/** Handler for messages that are irrelevant by now: late, duplicated, or meant for a role that has ended. */
 function ignore(): void {}
 
-/** What each role does with each message of its own term. The type makes the table complete. */
+/** The handler for each role and message type, used after the term check. The type forces the table to be complete. */
 const HANDLERS: { readonly [R in Role]: Handlers } = {
   follower: {
     preVote: onPreVote,
@@ -112,9 +112,9 @@ export function deliver(core: Core, message: Message, now: Millis): void {
 }
 
 /**
- * Takes over a higher term (Raft §5.1) and returns true, or returns false when the message is to be ignored. A pre-vote
- * and its grant do not change the term, since they only speak of one that may come. Vote requests and pulls are ignored
- * while this node hears its leader, unless that leader asked for the election.
+ * Handles a message with a higher term: adopts the term (Raft §5.1) and returns true, or returns false if the message
+ * must be ignored. A pre-vote and its grant do not change this node's term, because their term is only proposed. Vote
+ * requests and pulls are ignored while this node hears from its leader, unless that leader asked for the election.
  */
 function admitNewer(core: Core, message: Message, now: Millis): boolean {
   switch (message.type) {
@@ -169,7 +169,7 @@ function keepsLeader(core: Core, { type, term, from: peer }: Message, now: Milli
   return true;
 }
 
-/** Answers a message of an older term with the current one, so that its sender does not stay in the old term. */
+/** Answers a request of an older term with a refusal that carries the current term, so that the sender updates. */
 function answerOlder(core: Core, message: Message): void {
   const head = { from: core.id, to: message.from, term: core.term };
   switch (message.type) {
@@ -181,8 +181,8 @@ function answerOlder(core: Core, message: Message): void {
       return;
     case 'append':
     case 'installSnapshot':
-      // Echoes neither barrier nor time. The sender may have become the leader of this term meanwhile, and would take
-      // the number of an old barrier for that of a new one.
+      // Do not echo the request's `readSeq` and `sentAt`. The sender may meanwhile lead the current term, and would
+      // mistake the number of an old read barrier for the confirmation of a new barrier.
       core.outbox.push({
         type: 'appendReply',
         ...head,

@@ -57,12 +57,12 @@ export class Raft {
   }
 
   /**
-   * Opens a core on what storage found. `restoredThrough`: the state machine was loaded from a snapshot that contains
-   * all entries up to there.
+   * Creates a core from the state that storage found on disk. `restoredThrough` is the last index contained in the
+   * snapshot from which the state machine was loaded.
    *
-   * A node may keep a snapshot, its own or a fetched one, only if its `durableTerm` is at least the term that the
-   * snapshot's maker had when it made it. Otherwise the node could start in an older term, whose leader was deposed
-   * before these entries were committed, and accept that leader's entries in their place.
+   * A node may keep a snapshot, its own or a fetched one, only if the node's `durableTerm` is at least the term in
+   * which the snapshot was made. Otherwise the node could start in an older term, whose leader was deposed before the
+   * snapshot's entries were committed, and accept that leader's entries in their place.
    */
   static restore(
     options: RaftOptions,
@@ -74,7 +74,7 @@ export class Raft {
     checkDurable(durable, restoredThrough);
     const core = coreFrom(options, durable, restoredThrough, now);
     restartElectionTimer(core, now);
-    // The only voter need not wait for anybody.
+    // The only voter of a cluster starts its election at once, without waiting for a timeout.
     const voters = votersOf(core.log.membership);
     if (voters.length === 1 && voters[0] === core.id) core.electionDeadline = now;
     return new Raft(core);
@@ -127,7 +127,7 @@ export class Raft {
     };
   }
 
-  /** The same as in `status()`, which costs more. */
+  /** Size of the leader's uncommitted payloads, in bytes. Cheaper than reading the same field from `status()`. */
   get uncommittedBytes(): number {
     return uncommittedBytes(this.#core);
   }
@@ -141,7 +141,7 @@ export class Raft {
     return statusOf(this.#core);
   }
 
-  /** Returns by which factor, from 1 to 3, a silent leader is tolerated for longer than usual (silences.ts). */
+  /** Returns the factor, from 1 to 3, by which the timeouts for a silent leader are extended now (silences.ts). */
   patience(now: Millis): number {
     return this.#core.silences.patience(now);
   }
@@ -211,7 +211,7 @@ function onCompacted(core: Core, base: LogIndex): void {
   voidCompactedOrders(core);
 }
 
-/** Returns everything that changed since the last drain, as one atomic batch. */
+/** Returns the hard state and log changes that storage lacks, as one atomic write; null if no write is due. */
 function takeWrite(core: Core, now: Millis): Write | null {
   if (core.writes.inFlight >= core.options.writesInFlightMax) return null;
   const { lastHardState } = core.writes;
@@ -229,8 +229,8 @@ function takeWrite(core: Core, now: Millis): Write | null {
 }
 
 /**
- * Keeps a quarter of the memory on nodes that do not lead, since they send no entries. If one of them is elected, its
- * followers lack little, or get the rest from disk.
+ * Evicts applied and durable entries from memory, down to `tailBytesMax`. A node that does not lead keeps only a
+ * quarter of that, because it replicates no entries. If it is elected, it reads older entries from disk.
  */
 function evictTail({ log, applied, writes, options, role }: Core): void {
   const { tailBytesMax } = options;

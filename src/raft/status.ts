@@ -4,7 +4,7 @@ import type { Membership } from './contract/membership.ts';
 import { mayReconfigure } from './members/reconfigure.ts';
 import type { LogIndex, MemberId, Millis, Position, Term } from './contract/types.ts';
 
-/** The state of the core for operators and tests, as a copy. */
+/** A copy of the core's state, for operators and tests. */
 export interface RaftStatus {
   readonly id: MemberId;
   readonly role: Role;
@@ -17,30 +17,30 @@ export interface RaftStatus {
   readonly base: Position;
   readonly last: Position;
   readonly durableIndex: LogIndex;
-  /** A snapshot of a later term must not be kept yet (`Raft.restore`). */
+  /** The term that is synced to disk. A snapshot made in a later term must not be kept yet (see `Raft.restore`). */
   readonly durableTerm: Term;
   readonly committed: LogIndex;
   /**
-   * An index that covers everything that was ever acknowledged. It is above `committed` while this node lacks entries.
-   * Null while unknown: a new leader does not know what its predecessor committed until an entry of its own term is
-   * committed.
+   * The leader's commit index, which covers every write that was ever acknowledged to a client. It is above `committed`
+   * while this node lacks entries. Null while unknown: a new leader does not know what its predecessor committed until
+   * an entry of its own term is committed.
    */
   readonly leaderCommitted: LogIndex | null;
   readonly applied: LogIndex;
   readonly membership: Membership;
-  /** The index from which it is in force. */
+  /** The log index from which `membership` is in force. */
   readonly membershipIndex: LogIndex;
   /** The first index whose entry is in memory, and the size of all entries from there on. */
   readonly tailFirst: LogIndex;
   readonly tailBytes: number;
   readonly writesInFlight: number;
-  /** Size of this leader's proposals that are not committed; 0 elsewhere. */
+  /** Size of the uncommitted proposals, in bytes; 0 unless this node leads. */
   readonly uncommittedBytes: number;
   readonly readsPending: number;
   readonly transferTarget: MemberId | null;
-  /** This node leads, and no change of members is under way. */
+  /** True if this node leads, has committed its no-op, and no membership change or transfer is in progress. */
   readonly mayReconfigure: boolean;
-  /** Sorted by id; empty unless this node leads. */
+  /** The replication state of each peer; empty unless this node leads. */
   readonly peers: readonly PeerStatus[];
   /** Number of messages dropped because no correct peer sends them. */
   readonly malformed: number;
@@ -48,12 +48,12 @@ export interface RaftStatus {
 
 export interface PeerStatus {
   readonly id: MemberId;
-  /** `snapshot`: the entries that it needs are compacted. */
+  /** The replication state (progress.ts), or `snapshot` if the entries that the peer needs are compacted. */
   readonly state: 'probe' | 'replicate' | 'snapshot';
   readonly match: LogIndex;
   readonly next: LogIndex;
   readonly inFlight: number;
-  /** When it was last known to be alive. */
+  /** When the peer was last known to be alive. */
   readonly contactAt: Millis;
   readonly linkUp: boolean;
 }
@@ -95,7 +95,7 @@ function leaderCommitted({ role, committed, log, term }: Core): LogIndex | null 
   return index > log.lastIndex || log.termAt(index) === term ? index : null;
 }
 
-/** Returns the size of this leader's proposals that are not committed; 0 elsewhere. */
+/** Returns the size of the uncommitted proposals, in bytes; 0 unless this node leads. */
 export function uncommittedBytes({ role }: Core): number {
   return role.kind === 'leader' ? role.backlog.bytes : 0;
 }

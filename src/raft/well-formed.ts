@@ -1,7 +1,7 @@
 import type { Append, Message, PullReply } from './contract/message.ts';
 import type { MemberId } from './contract/types.ts';
 
-/** Whether a correct peer can have sent this message. Others are dropped and counted. Never throws. */
+/** Whether a correct peer can have sent this message. The core drops and counts all other messages. Never throws. */
 export function isWellFormed(message: Message, self: MemberId): boolean {
   if (message.to !== self || message.from === self) return false;
   if (message.type === 'installSnapshot') return message.base.term <= message.term;

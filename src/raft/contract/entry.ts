@@ -1,7 +1,7 @@
 import type { Membership } from './membership.ts';
 import type { LogIndex, Term } from './types.ts';
 
-/** `data` belongs to the state machine (wire/envelope.ts). The core never reads it. */
+/** An entry that holds a command. Only the state machine interprets `data` (wire/envelope.ts), never the core. */
 export interface CommandEntry {
   readonly kind: 'command';
   readonly index: LogIndex;
@@ -9,7 +9,7 @@ export interface CommandEntry {
   readonly data: Uint8Array;
 }
 
-/** The first entry of every term. Once it is committed, the leader knows what is committed (thesis §6.4). */
+/** The first entry of every term. Once it is committed, the new leader knows the true commit index (thesis §6.4). */
 export interface NoopEntry {
   readonly kind: 'noop';
   readonly index: LogIndex;

@@ -39,12 +39,12 @@ export type Input =
   | { readonly type: 'applied'; readonly through: LogIndex }
   /** Cumulative: storage has removed every entry up to `base`, durably. All of them are applied. */
   | { readonly type: 'compacted'; readonly base: LogIndex }
-  /** Each payload becomes one command entry, in order, or none of them does. */
+  /** Asks the leader to append one command entry for each payload, in order. All payloads are appended, or none. */
   | {
       readonly type: 'propose';
       readonly ref: Ref;
       readonly payloads: readonly Uint8Array[];
-      /** Peers whose clients wait for these entries. They are told of the commit at once. */
+      /** Peers whose clients wait for these entries. The leader sends them the new commit index without delay. */
       readonly awaitedBy?: Iterable<MemberId>;
     }
   /** Asks for a read index. One `ref` may stand for any number of client reads that began before this step. */
@@ -54,47 +54,53 @@ export type Input =
    */
   | { readonly type: 'transfer'; readonly ref: Ref; readonly to: MemberId | null }
   /**
-   * Changes voters and learners. `outgoing` is empty: the core makes the joint membership itself. The result is in
-   * `members`. Ignored unless `status().mayReconfigure`.
+   * Asks the leader to change the voters and learners. Leave `outgoing` empty: the core builds the joint membership
+   * itself. The result is reported in `Output.members`. Ignored unless `status().mayReconfigure`.
    */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
-  /** Answers one of `fetches`. `entries` begin at its `from` and have no gap; empty if storage has removed them. */
+  /**
+   * Answers one of `Output.fetches`. `entries` begin at the requested `from` and have no gap. They are empty if storage
+   * has compacted the range.
+   */
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /** A connection to the peer opened or closed. This can start an election earlier; safety never depends on it. */
   | { readonly type: 'link'; readonly peer: MemberId; readonly up: boolean }
   /**
-   * A part of a large message, or of a long queue, has just arrived from the peer or was taken by it. Other messages,
-   * such as heartbeats, wait behind it. Safety never depends on it.
+   * Reports that a slow transfer is making progress: a part of a large message or of a long queue has just arrived from
+   * the peer, or was accepted by the peer. Counts as a sign of life, because heartbeats are queued behind that data.
+   * Safety never depends on this input.
    */
   | { readonly type: 'arriving'; readonly peer: MemberId };
 
 export interface Output {
   /** What to write to disk; null for nothing. All writes form one ordered stream. */
   readonly persist: Write | null;
-  /** Send them now. Any of them may be dropped. */
+  /** Messages for the caller to send to peers now. The caller may drop any of them. */
   readonly messages: readonly Message[];
-  /** Committed entries for the state machine: contiguous, and each one once for each core. */
+  /** Committed entries for the state machine, without gaps. One `Raft` instance returns each entry only once. */
   readonly apply: readonly Entry[];
-  /** Ranges of the log that are needed and no longer in memory. */
+  /** Ranges of the log that the caller must read from storage, because they are no longer in memory. */
   readonly fetches: readonly Fetch[];
   readonly settled: readonly Settled[];
   /**
-   * The leader that has compacted entries which this node lacks; null if there is none. The runtime has to fetch a
-   * snapshot and open a new core behind it with `Raft.restore`. Reported again at each heartbeat until then.
+   * The leader to fetch a snapshot from, because it has compacted entries that this node lacks; null if no snapshot is
+   * needed. The runtime must fetch the snapshot and open a new core on it with `Raft.restore`. Reported again at each
+   * heartbeat until then.
    */
   readonly snapshotFrom: MemberId | null;
   /**
-   * Peers that have lost entries which they had acknowledged to this leader, so an older copy of their disk is in use.
+   * Peers that have lost entries which they had acknowledged to this leader. Such a peer runs on an older copy of its
+   * disk.
    */
   readonly forgetful: readonly MemberId[];
   /**
-   * Set when the membership changed since the last drain, or its change was committed. Reported no later
-   * than the write that contains it.
+   * The membership in force, if it changed or became committed since the last drain; otherwise null. A new membership
+   * is reported no later than the write that contains its entry.
    */
   readonly members: MembersInForce | null;
   /** Set when term, leader or role changed since the last drain. */
   readonly leadership: Leadership | null;
-  /** When to step `wake` at the latest. */
+  /** The latest time at which the caller must step a `wake` input. */
   readonly wakeAt: Millis;
 }
 
@@ -105,28 +111,33 @@ export interface Write {
   /** Removes all entries from this index on; null for none. */
   readonly truncateFrom: LogIndex | null;
   readonly append: readonly Entry[];
-  /** The commit index. It keeps a reader from seeing an older state after a restart, and needs no sync of its own. */
+  /**
+   * The commit index, stored so that clients do not read an older state after a restart. A change of the commit index
+   * alone needs no sync.
+   */
   readonly commitHint: LogIndex;
 }
 
 export interface Fetch {
   readonly fetch: number;
   /**
-   * Entries for a peer may be read slowly: one that needs entries which are no longer in memory is far behind anyway.
-   * The others are waited for.
+   * What the entries are read for. A read for a `peer` may be slow, because a peer that needs entries from disk is far
+   * behind anyway. Reads for `apply` and `election` are urgent: this node waits for them.
    */
   readonly purpose: 'apply' | 'election' | 'peer';
   readonly from: LogIndex;
-  /** Inclusive. */
+  /** The last index to read, inclusive. */
   readonly to: LogIndex;
-  /** Stop after the entry that reaches this size. At least one entry is returned. */
+  /**
+   * Storage stops reading after the entry with which the total reaches this many bytes. It returns at least one entry.
+   */
   readonly bytesMax: number;
 }
 
 export type Settled =
   /**
-   * The entries are in this leader's log from `first` on, in `term`. They are committed once that index is applied with
-   * that term, and lost once it is applied with another one.
+   * The proposed entries are in this leader's log from index `first` on, in `term`. They are committed if the entries
+   * that are later applied at those indexes have `term`, and lost if they have another term.
    */
   | {
       readonly type: 'proposed';
@@ -134,7 +145,7 @@ export type Settled =
       readonly term: Term;
       readonly first: LogIndex;
     }
-  /** The entries never entered a log. */
+  /** The proposal was refused: none of its entries was appended to any log. */
   | {
       readonly type: 'refused';
       readonly ref: Ref;
@@ -143,13 +154,13 @@ export type Settled =
     }
   /** A quorum confirmed the leader after the read began. Answer the read once `applied ≥ index`. */
   | { readonly type: 'readable'; readonly ref: Ref; readonly index: LogIndex }
-  /** The leadership ended before the read was confirmed. Ask again. */
+  /** This node does not lead, or lost leadership before a quorum confirmed the read. The caller should retry. */
   | { readonly type: 'unreadable'; readonly ref: Ref; readonly leader: MemberId | null }
   | { readonly type: 'transferred'; readonly ref: Ref; readonly ok: boolean };
 
 export type RefusalReason =
   | 'not-leader'
-  /** This node is handing over leadership. The successor accepts the proposal. */
+  /** This node is transferring leadership. The caller should propose again at the successor. */
   | 'transferring'
   /** More than `uncommittedBytesMax` would be uncommitted. */
   | 'overloaded';
@@ -157,7 +168,10 @@ export type RefusalReason =
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 export interface MembersInForce extends MembershipAt {
-  /** A membership that is not committed may still be taken back, and members that it removes are still needed. */
+  /**
+   * Whether the membership's entry is committed. Until then the entry may still be truncated, and the members that it
+   * removes are still needed.
+   */
   readonly isCommitted: boolean;
 }
 
@@ -165,20 +179,26 @@ export interface Leadership {
   readonly term: Term;
   readonly leader: MemberId | null;
   readonly role: Role;
-  /** There is no leader because the last one hands over. False when an election failed and another one follows. */
+  /**
+   * True if no leader is known because a leadership transfer is in progress. False if the transfer's election failed
+   * and another election follows.
+   */
   readonly isHandover: boolean;
 }
 
-/** What storage found when it was opened. Entries are fetched when they are needed. */
+/** The state that storage found on disk when it was opened. The core fetches the entries themselves on demand. */
 export interface DurableState {
   readonly hardState: HardState;
   /** The last position that was compacted; index 0 and term 0 if none was. */
   readonly base: Position;
   /** Equal to `base` if no entry follows it. */
   readonly last: Position;
-  /** The terms of all entries behind the base, ascending; empty for an empty log. */
+  /** The terms of all entries after the base, as runs in ascending order; empty for an empty log. */
   readonly terms: readonly TermRun[];
-  /** Ascending by index. The first one is in force at the base; at index 0 it is that of the genesis record. */
+  /**
+   * The memberships of the log, ascending by index. The first is the membership in force at the base; with index 0 it
+   * comes from the genesis record.
+   */
   readonly memberships: readonly MembershipAt[];
   /** The log was committed at least up to here; 0 if unknown. Never above `last.index`. */
   readonly commitHint: LogIndex;
@@ -191,34 +211,37 @@ export interface RaftOptions {
   readonly electionTimeoutMinMs: Millis;
   readonly electionTimeoutMaxMs: Millis;
   /**
-   * Writes that may be handed out before the first of them is durable. Later changes are gathered for the next one
-   * (group commit).
+   * Maximum number of writes that the core has issued to storage and that are not durable yet. At the limit, further
+   * changes are collected into the next write (group commit).
    */
   readonly writesInFlightMax: number;
   /**
-   * How long a new commit index may wait for the next append to a peer, in milliseconds. After that it is sent alone.
+   * How long the leader may delay a new commit index, in milliseconds, so that the next append to the peer carries it.
+   * After that time the leader sends an append without entries.
    * @default 0
    */
   readonly commitDelayMs?: Millis;
   /**
-   * To confirm a read, the leader first asks as few peers as make a quorum with it. After this time, in milliseconds,
-   * it asks the others as well. 0: it asks all at once.
+   * To confirm a read, the leader first asks only as many peers as it needs for a quorum. After this time, in
+   * milliseconds, it asks the remaining peers too. With 0 it asks all peers at once.
    * @default 0
    */
   readonly readHedgeMs?: Millis;
-  /** Unanswered appends to one peer. */
+  /** Maximum number of unacknowledged appends to one peer. */
   readonly windowMessages: number;
   readonly windowBytes: number;
-  /** Size of the entries in one append, in bytes. An append may hold one larger entry. */
+  /**
+   * Maximum total size of the entries in one append, in bytes. A single larger entry is sent in an append of its own.
+   */
   readonly appendBytesMax: number;
   /**
-   * Proposals that would leave more bytes uncommitted are refused. When nothing is uncommitted, one of any size is
-   * accepted.
+   * Limit for the size of the leader's uncommitted entries, in bytes. Proposals that would exceed it are refused. When
+   * nothing is uncommitted, a proposal of any size is accepted.
    */
   readonly uncommittedBytesMax: number;
   /**
-   * Memory for durable and applied entries, in bytes. Older ones are read from disk when needed. A node that does not
-   * lead keeps a quarter.
+   * Size of the in-memory cache of the newest entries, in bytes. Older entries are evicted once they are durable and
+   * applied, and read from disk when needed. A node that does not lead uses a quarter of this size.
    */
   readonly tailBytesMax: number;
   /** Returns a uniformly distributed 32-bit unsigned integer. The caller seeds it. */

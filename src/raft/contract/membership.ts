@@ -1,8 +1,9 @@
 import type { LogIndex, MemberId } from './types.ts';
 
 /**
- * The members that are in force. During joint consensus (Raft §6), `outgoing` has the old voters, and a decision needs
- * a majority of `voters` and one of `outgoing`. Otherwise it is empty. Learners receive the log and do not count.
+ * The members of the cluster. During joint consensus (Raft §6), `outgoing` has the old voters, and a decision needs a
+ * majority of `voters` and a majority of `outgoing`. At other times `outgoing` is empty. Learners receive the log and
+ * count towards no quorum.
  *
  * Invariants: `voters` is not empty; each list is sorted and free of duplicates; no learner is in `voters`.
  */
@@ -12,24 +13,24 @@ export interface Membership {
   readonly learners: readonly MemberId[];
   /** The addresses of members, sorted by id; absent until the members first change. The core only stores it. */
   readonly roster?: readonly MemberRecord[];
-  /** Names whose nodes become members as soon as they ask, sorted; absent for none. */
+  /** Names of nodes that are invited: they become members as soon as they ask to join. Sorted; absent if empty. */
   readonly invited?: readonly string[];
   /**
-   * The feature level of the cluster (docs/storage.md#feature-levels); absent for the first one. It never decreases, and
-   * comes with `roster`. The core only stores it.
+   * The feature level of the cluster (docs/storage.md#feature-levels); absent for the first level. The level never
+   * decreases, and is only present together with `roster`. The core only stores it.
    */
   readonly level?: number;
 }
 
 export interface MemberRecord {
   readonly id: MemberId;
-  /** Address of its peer port, as `host:port`. */
+  /** Address of the member's peer port, as `host:port`. */
   readonly address: string;
 }
 
 /**
- * A membership and the index from which it is in force: that of its entry, 0 for the genesis record, or the base of a
- * log that begins later.
+ * A membership and the log index from which it is in force. That is the index of its entry, 0 for the membership of the
+ * genesis record, or the log's base if the entry is compacted.
  */
 export interface MembershipAt {
   readonly index: LogIndex;

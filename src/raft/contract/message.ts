@@ -2,9 +2,9 @@ import type { Entry } from './entry.ts';
 import type { LogIndex, MemberId, Millis, Position, ReadSeq, Term } from './types.ts';
 
 /**
- * The messages between members: four pairs, `installSnapshot` and `timeoutNow`. Every message carries the term of its
- * sender, refusals too: a peer that is behind in term learns of it that way. Any message may be lost, repeated, late or
- * out of order.
+ * The messages between members: four request/reply pairs, `installSnapshot` and `timeoutNow`. Every message carries a
+ * term, refusals too, so that a peer in an older term learns the current term. Any message may be lost, duplicated,
+ * delayed or reordered.
  */
 export type Message =
   | PreVote
@@ -25,15 +25,15 @@ interface Head {
 }
 
 /**
- * Asks whether the receiver would vote for the sender. `term` is the term that the sender would use. Nobody's term
- * changes (thesis §9.6).
+ * Asks whether the receiver would vote for the sender. `term` is the term that the sender would use in the election.
+ * Neither node changes its term (thesis §9.6).
  */
 export interface PreVote extends Head {
   readonly type: 'preVote';
   readonly last: Position;
 }
 
-/** A grant carries the term that was asked for, a refusal the term of its sender. */
+/** Answers a pre-vote. In a grant, `term` is the term of the request; in a refusal, it is the voter's own term. */
 export interface PreVoteReply extends Head {
   readonly type: 'preVoteReply';
   readonly granted: boolean;
@@ -42,8 +42,8 @@ export interface PreVoteReply extends Head {
 }
 
 /**
- * Asks for a vote. With `reason` `transfer` voters answer even if they hear a leader, since that leader asked for the
- * election (thesis §4.2.3).
+ * Asks for a vote. If `reason` is `transfer`, voters answer even while they hear from a leader, because that leader
+ * asked for the election (thesis §4.2.3).
  */
 export interface Vote extends Head {
   readonly type: 'vote';
@@ -66,7 +66,9 @@ export interface Append extends Head {
   readonly entries: readonly Entry[];
   readonly commit: LogIndex;
   readonly readSeq: ReadSeq;
-  /** The leader's clock when it was sent. The answer echoes it; it is never compared with another clock. */
+  /**
+   * The leader's clock when it sent this append. The reply echoes the value; it is never compared with another clock.
+   */
   readonly sentAt: Millis;
 }
 
@@ -74,17 +76,17 @@ export interface AppendReply extends Head {
   readonly type: 'appendReply';
   readonly result: AppendAccepted | AppendRejected;
   /**
-   * `readSeq` and `sentAt` are those of the newest append that this answers. Confirming one read barrier confirms all
-   * earlier ones.
+   * `readSeq` and `sentAt` echo the newest append that this reply answers. Confirming one read barrier confirms all
+   * earlier barriers.
    */
   readonly readSeq: ReadSeq;
   readonly sentAt: Millis;
 }
 
 /**
- * Sent instead of an append when the entries that the receiver needs are compacted, and answered like one. The sender's
- * log begins behind `base`, and everything up to there is committed. The snapshot itself is fetched outside of the
- * core.
+ * Tells a follower that it needs a snapshot. The leader sends this in place of an append when the entries that the
+ * follower needs are compacted; the answer is an `AppendReply`. The leader's log begins after `base`, and everything up
+ * to `base` is committed. The snapshot itself is transferred outside of the core.
  */
 export interface InstallSnapshot extends Head {
   readonly type: 'installSnapshot';
@@ -93,13 +95,16 @@ export interface InstallSnapshot extends Head {
   readonly sentAt: Millis;
 }
 
-/** The receiver's log is durable and equal to the leader's up to `match`. */
+/** The append succeeded: the follower's log is durable and equal to the leader's log up to `match`. */
 export interface AppendAccepted {
   readonly accepted: true;
   readonly match: LogIndex;
 }
 
-/** The receiver's log does not contain `prev`. `hint` is its last position whose term is at most that of `prev`. */
+/**
+ * The append failed: the follower's log does not contain the append's `prev`. `hint` is the follower's last position up
+ * to `prev` whose term is at most the term of `prev`.
+ */
 export interface AppendRejected {
   readonly accepted: false;
   readonly prevIndex: LogIndex;
@@ -113,8 +118,8 @@ export interface TimeoutNow extends Head {
 }
 
 /**
- * Sent by a pre-candidate to a voter that refused it only for its log: asks for the entries after `after`
- * (catch-up.ts).
+ * Asks a voter for its log entries after `after`. A pre-candidate sends this to a voter that refused the pre-vote only
+ * because the pre-candidate's log is too old (catch-up.ts).
  */
 export interface Pull extends Head {
   readonly type: 'pull';
@@ -122,8 +127,9 @@ export interface Pull extends Head {
 }
 
 /**
- * Answers a pull. `entries` follow `prev`, the last position up to `asked` that both logs may contain. `prev` is 0@0,
- * and there are no entries, if they are compacted. The sender is no leader, so nothing is committed by it.
+ * Answers a pull. `entries` follow `prev`, the last position up to `asked` that both logs may contain. If the sender
+ * has compacted the entries, `prev` has index 0 and term 0 and `entries` is empty. The sender is not a leader, so this
+ * reply commits nothing.
  */
 export interface PullReply extends Head {
   readonly type: 'pullReply';

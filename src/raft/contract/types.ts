@@ -18,13 +18,13 @@ export type LogIndex = number;
 /** Monotonic milliseconds, given by the caller; never the time of day. */
 export type Millis = number;
 
-/** Counts the writes that the core has ordered, from 1. Acknowledgements are cumulative. */
+/** Sequence number of a write that the core has issued to storage, from 1. Acknowledgements are cumulative. */
 export type WriteSeq = number;
 
 /** Counts the read barriers of one leader in its term, from 1. */
 export type ReadSeq = number;
 
-/** The caller's number for a request to the core. It is returned in `settled` and has no other meaning. */
+/** An id that the caller chooses for a request to the core. The core only returns it with the result, in `settled`. */
 export type Ref = number;
 
 /** Identifies one entry. Two logs that contain the same position are equal up to it (Log Matching). */
@@ -34,8 +34,8 @@ export interface Position {
 }
 
 /**
- * What must survive a crash besides the log. Always written as one record: a crash between the two would let this node
- * vote again in a term in which it has voted.
+ * The state that must survive a crash besides the log. Term and vote are always written as one record: a crash between
+ * two separate writes could let this node vote twice in one term.
  */
 export interface HardState {
   readonly term: Term;

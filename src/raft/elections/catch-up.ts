@@ -38,9 +38,9 @@ import type { MemberId, Millis, Position } from '../contract/types.ts';
  * 4. A's log only becomes newer, in the order that elections compare. So the votes that A gave remain justified
  *    (transition-laws.ts).
  *
- * This begins only in the second round without a leader, and only if the voters that refused A for its log alone would
- * give it a quorum. There is one question at a time, an answer is at most as large as an append, and what gets lost is
- * asked for again in the next round.
+ * Fetching begins only in the second pre-vote round without a leader, and only if the voters that refused A solely for
+ * its log would give A a quorum. A has one pull in flight at a time, a reply is at most as large as an append, and a
+ * lost pull is repeated in the next round.
  *
  * A voter that has compacted what A lacks cannot help, so A asks the next one. If all have, A gives up, because only
  * leaders offer snapshots. The cluster then waits until another connection works.
@@ -48,8 +48,8 @@ import type { MemberId, Millis, Position } from '../contract/types.ts';
 const ROUNDS_ALONE_MIN = 2;
 
 /**
- * Starts to fetch missing entries if that can win the election. Returns whether it is under way, so the round is not
- * lost yet.
+ * Starts to fetch missing entries from a voter if they would let this node win the election. Returns true while entries
+ * are being fetched; the caller must then not treat the pre-vote as lost.
  */
 export function catchUpIfAlone(core: Core, role: PreCandidate): boolean {
   if (role.catchUp !== null) return true;
@@ -88,8 +88,8 @@ export function onPullReply(core: Core, message: PullReply, now: Millis): void {
   const { prev, entries } = message;
   if (entries.length === 0 && prev.index === 0) return askAnother(core, message.from);
   if (!isSame(prev, catchUp.asked) && core.log.termAt(prev.index) !== prev.term) {
-    // The logs differ below this position. Ask about the last one that both can contain, so that each question goes
-    // deeper.
+    // The two logs already differ at `prev`. Pull again from the last position that both logs can contain, so that each
+    // pull moves further back in the log.
     const asked = core.log.lastWithTermAtMost(prev.index, prev.term);
     return asked === null ? giveUp(core) : ask(core, { ...catchUp, asked, pulled: [] });
   }
@@ -104,8 +104,9 @@ export function onPullReply(core: Core, message: PullReply, now: Millis): void {
 }
 
 /**
- * Keeps entries that do not reach beyond this log yet; taken over now they would make it older. Gives up above the size
- * that a leader may leave uncommitted: no correct log has more of them.
+ * Buffers pulled entries and pulls more. The buffered entries end before this node's log does, so storing them now
+ * would make the log older. Gives up if the buffer exceeds `uncommittedBytesMax`, the most that a leader may leave
+ * uncommitted.
  */
 function keepForLater(core: Core, catchUp: CatchUp): void {
   let bytes = 0;
@@ -129,7 +130,7 @@ function ask(core: Core, catchUp: CatchUp): void {
   core.outbox.push({ type: 'pull', from: core.id, to: catchUp.from, term: core.term, after: catchUp.asked });
 }
 
-/** That voter has compacted the entries. */
+/** Tries the next voter, because the voter `than` has compacted the entries that this node needs. */
 function askAnother(core: Core, than: MemberId): void {
   if (core.role.kind !== 'preCandidate') return;
   core.role.ahead.set(than, null);
@@ -137,7 +138,7 @@ function askAnother(core: Core, than: MemberId): void {
   catchUpIfAlone(core, core.role);
 }
 
-/** The other log has changed, or has nothing more. The next round starts again. */
+/** Stops fetching entries, for example because the voter has no more. The next pre-vote round starts over. */
 function giveUp(core: Core): void {
   if (core.role.kind === 'preCandidate') core.role.catchUp = null;
 }

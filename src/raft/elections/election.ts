@@ -7,19 +7,19 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
 /**
- * A large value on a slow link delays all later messages of the leader. After this many election timeouts of delayed
- * messages, this node helps others to elect a new leader.
+ * How many election timeouts a follower tolerates during which the leader's messages arrive only with a delay, as they
+ * do behind a large value on a slow link. After that time the follower grants votes to other candidates.
  */
 const LATE_ELECTION_TIMEOUTS = 3;
 
-/** Called on `wake` unless this node leads. */
+/** Starts a pre-vote if an election deadline has passed. Called on each `wake` unless this node leads. */
 export function onElectionTimer(core: Core, now: Millis): void {
   const hinted = core.hintDeadline !== null && now >= core.hintDeadline;
   if (!hinted && now < Math.max(core.electionDeadline, core.listensUntil)) return;
   core.hintDeadline = null;
   if (core.role.kind === 'candidate') learnFromSilence(core, core.role, now);
-  // The peers of a quorum that has just connected may not be ready to vote. So an early attempt leaves the usual
-  // timeout as it is.
+  // An early attempt, made as soon as a starting node is connected to a quorum, does not restart the election timer.
+  // The peers may not be ready to vote yet, and the regular attempt should then not be delayed.
   const isEarly = core.met !== null && now < core.electionDeadline;
   core.met = null;
   if (!isEarly) restartElectionTimer(core, now);
@@ -45,9 +45,9 @@ function reasonToStand(core: Core, hinted: boolean, isEarly: boolean, now: Milli
 }
 
 /**
- * Returns why this node may not stand for election, or null if it may. It must be a voter of the newest or of the
- * committed membership: while its removal is not committed, it may be the only one with the newest log. And its disk
- * must work, or its vote could not become durable and it would only raise terms.
+ * Returns why this node may not stand for election, or null if it may. The node must be a voter in the newest or in the
+ * committed membership: while its removal is not committed, it may be the only node with the newest log. Its disk must
+ * also work, or its vote could not become durable and it would only raise terms.
  */
 function obstacleToCampaign(core: Core, now: Millis): string | null {
   const voter =
@@ -59,8 +59,8 @@ function obstacleToCampaign(core: Core, now: Millis): string | null {
 }
 
 /**
- * A vote of this node, for itself or for another candidate, may not be on disk yet. The next election timeout starts
- * once it is.
+ * Returns a reason not to start an election if this node's vote, for itself or another candidate, is not durable yet;
+ * otherwise null. The election timer is restarted when the vote becomes durable.
  */
 function unwrittenVote(core: Core): string | null {
   const isUnderWay = core.leader === null && core.votedFor !== null && !voteIsDurable(core, core.votedFor);
@@ -68,8 +68,8 @@ function unwrittenVote(core: Core): string | null {
 }
 
 /**
- * Peers that had granted the pre-vote did not answer the vote request in time. So their disks are slower than this one
- * (pace.ts).
+ * Lengthens future election timeouts if peers that granted the pre-vote did not answer the vote request in time. Their
+ * disks are presumably slower than this node's disk (pace.ts).
  */
 function learnFromSilence(core: Core, role: Candidate, now: Millis): void {
   const silent = role.asked && role.willing.some((id) => !role.votes.has(id));
@@ -77,11 +77,13 @@ function learnFromSilence(core: Core, role: Candidate, now: Millis): void {
 }
 
 /**
- * Returns why this node must not help to depose its leader, or null if it has none to protect. A node that has heard
- * its leader within the minimum election timeout ignores other candidates (thesis §4.2.3), and so does a leader, since
- * CheckQuorum has just confirmed it. There are three exceptions. A request from the leader itself shows that it
- * restarted. A closed connection shows that it is probably gone. And messages that the leader sent long ago and that
- * are still arriving keep this node from standing itself, but not from voting.
+ * Returns why this node must refuse to help `asker` depose the leader, or null if it may help. A follower that has
+ * heard its leader within the minimum election timeout ignores candidates (thesis §4.2.3). So does a leader, because
+ * CheckQuorum has just confirmed it. A follower makes three exceptions:
+ *
+ * - The request comes from the leader itself, which must therefore have restarted.
+ * - The connection to the leader is closed, so the leader is probably gone.
+ * - The leader's messages have long been arriving late. They stop this node from standing, but not from voting.
  */
 export function reasonToKeepLeader(core: Core, asker: MemberId, now: Millis): string | null {
   if (core.role.kind === 'leader') return 'this node leads';
@@ -96,7 +98,10 @@ export function reasonToKeepLeader(core: Core, asker: MemberId, now: Millis): st
   return `the leader was heard ${silentMs} ms ago`;
 }
 
-/** Changes neither term, vote nor election timer. It may only postpone this node's own early attempt. */
+/**
+ * Answers a pre-vote request, without changing term or vote. A grant postpones this node's own early election attempt,
+ * and may withdraw its own pre-vote (`givesWay`).
+ */
 export function onPreVote(core: Core, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
   const hindrance =
@@ -117,22 +122,23 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
     granted,
     ahead: free && !granted ? core.log.last : null,
   });
-  // The sender would vote for this node and did not answer before, so it has just come back. Asking it now saves
-  // waiting for the next round.
+  // Ask the sender for its pre-vote now instead of in the next round. Its log is older, so it would vote for this node,
+  // and it has probably just become reachable again.
   if (free && !granted && core.role.kind === 'preCandidate') askForPreVote(core, message.from);
   if (!granted || !givesWay(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: the peer goes first');
   becomeFollower(core, core.term, null, now);
   core.gaveWayIn = core.term;
-  // The other candidate needs a round trip to hear the answers and another one for the votes, which may take longer
-  // than a timeout.
+  // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another for the
+  // votes, which together may take longer than a normal timeout.
   restartElectionTimer(core, now + core.options.electionTimeoutMaxMs);
 }
 
 /**
  * Whether this node withdraws its pre-vote in favour of `asker`. When a round trip is longer than the time between two
- * pre-votes, both candidates would win theirs and split the votes, term after term. So the one with the higher id lets
- * the other go first. It does so once in a term, because the other one may reach nobody else; then no new term begins.
+ * nodes' pre-votes, both nodes would win their pre-votes and split the votes, term after term. So the node with the
+ * higher id withdraws. It does so only once per term, because `asker` may be unable to reach a quorum and would then
+ * block elections forever.
  */
 function givesWay({ role, term, gaveWayIn, id }: Core, asker: MemberId): boolean {
   return role.kind === 'preCandidate' && role.catchUp === null && gaveWayIn !== term && asker < id;
@@ -141,14 +147,14 @@ function givesWay({ role, term, gaveWayIn, id }: Core, asker: MemberId): boolean
 export function onPreVoteReply(core: Core, message: PreVoteReply, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
   if (message.granted !== (message.term === core.term + 1)) return;
-  if (message.ahead !== null && core.log.isAtLeast(message.ahead)) return; // We have caught up with it since.
+  if (message.ahead !== null && core.log.isAtLeast(message.ahead)) return; // Stale refusal: we have caught up.
   explainReply(core, message, 'pre-vote');
   core.role.votes.set(message.from, message.granted);
   if (message.ahead !== null) core.role.ahead.set(message.from, message.ahead);
   countPreVotes(core, now);
 }
 
-/** Returns how the log of a candidate is older than this one, or null if it is at least as new (Raft §5.4.1). */
+/** Returns a reason to refuse a candidate whose log is older than this node's, otherwise null (Raft §5.4.1). */
 function olderLog({ log }: Core, theirs: Position): string | null {
   if (log.isUpToDate(theirs)) return null;
   const { index, term } = log.last;
@@ -160,7 +166,7 @@ export function onVote(core: Core, message: Vote, now: Millis): void {
   const { role } = core;
   const { term, from: peer } = message;
   if (message.reason === 'transfer') core.handoverTerm = term;
-  // A candidate that asks again is checked again: this log may have grown since the first grant.
+  // Compare the logs for a repeated request too: this node's log may have grown since it first granted the vote.
   const refusal = voteGivenAway(core, peer) ?? olderLog(core, message.last);
   core.options.explain?.(
     { about: 'election', term, peer },
@@ -202,8 +208,8 @@ function explainReply({ options, term }: Core, reply: PreVoteReply | VoteReply, 
 }
 
 /**
- * Starts an election without a pre-vote, because the leader chose this node as its successor (thesis §3.10). Ignored if
- * the message is of another leader, or if this log does not end where the leader's did.
+ * Starts an election without a pre-vote, because the leader chose this node as its successor (thesis §3.10). Ignores
+ * the message if it is not from the current leader, or if this node's log does not end at `message.last`.
  */
 export function onTimeoutNow(core: Core, message: TimeoutNow, now: Millis): void {
   const { index, term } = message.last;
@@ -217,8 +223,9 @@ export function onTimeoutNow(core: Core, message: TimeoutNow, now: Millis): void
 }
 
 /**
- * A vote of this node became durable. A candidate counts its own vote only now, and its election timeout starts now. A
- * node that voted for another one starts its timeout now as well, so that the winner has time to be heard.
+ * Called after each completed write; acts if this node's vote has become durable. A candidate only now counts its own
+ * vote and restarts its election timer. A follower that voted for another node restarts its timer too, so that the
+ * winner has time to send its first heartbeat.
  */
 export function onVoteDurable(core: Core, now: Millis): void {
   const { role } = core;
@@ -265,7 +272,7 @@ function countVotes(core: Core, role: Candidate, now: Millis): void {
   else becomeFollower(core, core.term, null, now);
 }
 
-/** Queues the election messages that the durable state allows by now. */
+/** Queues pending pre-vote requests, and the vote requests and grants whose vote has become durable. */
 export function speakOfElection(core: Core): void {
   switch (core.role.kind) {
     case 'preCandidate':
@@ -273,13 +280,13 @@ export function speakOfElection(core: Core): void {
       core.role.asked = true;
       return;
     case 'candidate':
-      // Only once this node's own vote is durable. A crash would otherwise make it forget the vote, and it could lead
-      // this term twice.
+      // Request votes only once this node's own vote is durable. Otherwise a crash could make the node forget its vote,
+      // and it could lead this term twice.
       if (core.role.asked || !voteIsDurable(core, core.id)) return;
       core.role.asked = true;
       return askForVotes(core, core.role);
     case 'follower':
-      // A vote must be durable before it leaves (thesis §3.8).
+      // Send the grant only once the vote is durable (thesis §3.8).
       if (core.role.voteOwedTo === null || !voteIsDurable(core, core.role.voteOwedTo)) return;
       core.outbox.push({
         type: 'voteReply',

@@ -4,8 +4,9 @@ import { becomeFollower } from './transitions.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
- * Notes a message of this term's leader: restarts the election timer, and makes a candidate a follower (Raft §5.2).
- * Returns null if another node leads this term; then the message is not from a correct peer.
+ * Records a message from this term's leader: restarts the election timer, and turns a candidate into a follower (Raft
+ * §5.2). Returns the follower state, or null if another node is known to lead this term, which means that the sender is
+ * faulty.
  */
 export function hearLeader(core: Core, leader: MemberId, now: Millis): Follower | null {
   if (core.leader !== null && core.leader !== leader) {
@@ -20,8 +21,8 @@ export function hearLeader(core: Core, leader: MemberId, now: Millis): Follower 
   core.met = null;
   core.roundsAlone = 0;
   restartElectionTimer(core, now);
-  // Where the connection to the leader is closed, its next silence may be short. On an open one the usual timeout
-  // applies.
+  // While the connection to the leader is reported closed, start an election after only a few missed heartbeats. While
+  // the connection is open, the usual election timeout applies.
   if (core.linksDown.has(leader)) scheduleHint(core, HINT_HEARTBEATS, now);
   else core.hintDeadline = null;
   return follower;

@@ -5,13 +5,14 @@ import { HINT_HEARTBEATS, scheduleHint } from './timing.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
- * A connection to a peer opened or closed. This only makes an election or a probe earlier; it never decides one.
+ * Handles a connection to a peer that opened or closed. This only brings an election or a probe forward; it never
+ * affects the result.
  *
- * - A follower whose connection to the leader closes stands for election within a heartbeat, instead of waiting for the
- *   timeout. If it hears the leader on another connection, it does not.
- * - A leader whose connection to a peer opens asks at once what got lost with the old one.
- * - A node that has just started and is connected to a quorum either hears a leader soon, or there is none. Then the
- *   voters stand in turn, so a starting cluster does not wait for an election timeout.
+ * - A follower whose connection to the leader closes stands for election within a heartbeat interval, unless it hears
+ * the leader on another connection first.
+ * - A leader whose connection to a peer opens probes the peer's log at once, because appends may have been lost.
+ * - A node that has just started and is connected to a quorum will hear a leader soon if there is one. If it hears
+ * none, the voters stand one after another, so a starting cluster does not wait for an election timeout.
  */
 export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): void {
   if (up) {
@@ -19,7 +20,8 @@ export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): vo
     if (core.met !== null) meet(core, core.met, peer, now);
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
-    // Not below the base: a peer that has not answered yet may have the whole log.
+    // Never probe below the log's base, which would offer a snapshot: a peer that has not answered yet has `match` 0,
+    // but may have the whole log.
     progress?.probe(Math.max(progress.match, core.log.baseIndex) + 1);
     return;
   }
@@ -28,7 +30,10 @@ export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): vo
   if (core.role.kind === 'follower' && core.leader === peer) scheduleHint(core, 0, now);
 }
 
-/** The voters stand one heartbeat after the other, so that they do not split the votes. */
+/**
+ * Records a peer that connected after startup, and schedules an early election once a quorum is connected. The voters'
+ * attempts are one heartbeat interval apart, so that they do not split the votes.
+ */
 function meet(core: Core, met: Set<MemberId>, peer: MemberId, now: Millis): void {
   const { membership } = core.log;
   met.add(peer);
@@ -38,9 +43,9 @@ function meet(core: Core, met: Set<MemberId>, peer: MemberId, now: Millis): void
 }
 
 /**
- * A part of a large message has arrived, which counts as a sign of life. A value of 1 MiB takes longer than an election
- * timeout at 10 Mbit/s, and heartbeats and answers wait behind it. Otherwise the leader would be deposed by its own
- * append, each time it sends it, or would consider itself stuck.
+ * Counts a partly transferred large message as a sign of life from the peer. A value of 1 MiB takes longer than an
+ * election timeout at 10 Mbit/s, and heartbeats and replies are queued behind it. Without this rule, followers would
+ * depose the leader each time it sends such an append, or the leader would consider itself stuck.
  */
 export function onArriving(core: Core, peer: MemberId, now: Millis): void {
   if (core.role.kind === 'follower' && core.leader === peer) hearLeader(core, peer, now);
@@ -48,8 +53,8 @@ export function onArriving(core: Core, peer: MemberId, now: Millis): void {
   const progress = core.role.peers.get(peer);
   if (progress === undefined || progress.hasForgotten) return;
   progress.contactAt = now;
-  // A peer that answered a recent append has received the earlier ones. Then the link is not the reason why entries
-  // make no progress.
+  // Count the transfer as replication progress only if the peer's replies are overdue. A peer that answered a recent
+  // append has received all earlier appends, so a slow link cannot be what stalls the commit.
   const isHeldUp = now - progress.heardAt >= core.options.electionTimeoutMaxMs;
   if (progress.inFlight > 0 && isHeldUp) core.role.progressAt = now;
 }

@@ -6,13 +6,13 @@ import type { Pull } from '../contract/message.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
 /**
- * Answers a pre-candidate that lacks entries (catch-up.ts). This promises nothing and changes no state. While this node
- * hears a leader, it does not answer, since the leader sends the entries.
+ * Sends log entries to a pre-candidate that lacks them (catch-up.ts). The reply promises nothing and changes no durable
+ * state. A node that hears from a leader does not reply, because the leader will send the entries.
  */
 export function onPull(core: Core, message: Pull, now: Millis): void {
   if (reasonToKeepLeader(core, message.from, now) !== null) return;
   const asked = message.after;
-  // The last position up to the one asked about that both logs can contain.
+  // Find the last position up to `asked` that both logs can contain.
   const prev = core.log.lastWithTermAtMost(asked.index, asked.term);
   if (prev === null) return answer(core, message.from, asked, { index: 0, term: 0 }, []);
   if (prev.index === core.log.lastIndex) return answer(core, message.from, asked, prev, []);
@@ -24,14 +24,14 @@ export function onPull(core: Core, message: Pull, now: Millis): void {
   answer(core, message.from, asked, prev, entries);
 }
 
-/** Orders entries for the answer that are no longer in memory, one range at a time. */
+/** Requests from storage the entries for a pending pull reply that are no longer in memory, one range at a time. */
 export function orderPulled(core: Core, fetches: Fetch[]): void {
   const { serving } = core;
   if (serving === null || serving.fetch !== null) return;
   const from = serving.prev.index + 1;
   const to = core.log.tailFirst - 1;
   if (from > to || core.log.isCompacted(from)) {
-    core.serving = null; // Cut away or compacted since.
+    core.serving = null; // The range was truncated or compacted after the pull arrived.
     return;
   }
   core.fetches.lastId += 1;
@@ -40,7 +40,7 @@ export function orderPulled(core: Core, fetches: Fetch[]): void {
   fetches.push({ fetch: serving.fetch, purpose: 'election', from, to, bytesMax });
 }
 
-/** Sends the entries read from storage, unless the log has changed there meanwhile. */
+/** Answers a pull with the entries read from storage, unless they were truncated or compacted during the read. */
 export function onPullFetched(core: Core, serving: ServedPull, entries: readonly Entry[]): void {
   core.serving = null;
   if (entries.length === 0) return;

@@ -10,8 +10,8 @@ import type { Millis } from '../contract/types.ts';
 export const GRAY_ELECTION_TIMEOUTS = 3;
 
 /**
- * How many heartbeats a leader may be silent whose connection to a follower is closed. More than 1, since the leader
- * may still be heard on the connection that it opened itself.
+ * How many heartbeat intervals a follower waits for the leader before an early election, when its connection to the
+ * leader is closed. More than 1, because heartbeats may still arrive on the connection that the leader opened.
  */
 export const HINT_HEARTBEATS = 2;
 
@@ -44,7 +44,8 @@ export function draw(core: Core, span: Millis): Millis {
 }
 
 /**
- * Plans an early election attempt, at a random moment so that two followers do not collide.
+ * Schedules an early election attempt after `heartbeats` heartbeat intervals. A random delay of up to one more interval
+ * keeps two followers from standing at the same time.
  */
 export function scheduleHint(core: Core, heartbeats: number, now: Millis): void {
   const { heartbeatMs } = core.options;
@@ -52,8 +53,8 @@ export function scheduleHint(core: Core, heartbeats: number, now: Millis): void 
 }
 
 /**
- * Returns when the core must be woken: nothing happens by time before that. At most an election timeout from now, so
- * that the runtime needs no case for "never".
+ * Returns the time of the core's next timer, at which the runtime must step `wake`. The time is at most an election
+ * timeout from now, so that the runtime needs no case for "never".
  */
 export function nextWake(core: Core, now: Millis): Millis {
   const { electionTimeoutMaxMs, heartbeatMs } = core.options;
@@ -71,8 +72,9 @@ export function nextWake(core: Core, now: Millis): Millis {
 }
 
 /**
- * Returns when the peer must be told the commit index if no append takes it along; never if it knows it. For a client
- * that puts one value after another, this saves a message and a turn of the loop at each follower.
+ * Returns when the leader must send the peer the commit index in an empty append; Infinity if none is due. Until then
+ * the leader waits for a regular append to carry the index. For a client that puts one value after another, waiting
+ * saves a message and an event-loop turn at each follower.
  */
 export function commitDueAt({ committed, log, options }: Core, peer: Progress): Millis {
   if (peer.state !== 'replicate' || committed <= peer.commitSent || log.isCompacted(peer.next))
@@ -80,14 +82,15 @@ export function commitDueAt({ committed, log, options }: Core, peer: Progress): 
   return peer.awaits > peer.commitSent ? peer.sentAt : peer.sentAt + (options.commitDelayMs ?? 0);
 }
 
-/** Returns when the other peers are asked to confirm this leader, because those asked first have not answered. */
+/** Returns when the leader asks all remaining peers to confirm a read, if the peers asked first have not answered. */
 export function hedgeAt({ options }: Core, leader: Leader, now: Millis): Millis {
   return leader.reads.pendingSince(now) + (options.readHedgeMs ?? 0);
 }
 
 /**
- * Returns when this leader counts as stuck if nothing moves until then: since its oldest write was issued, or since a
- * quorum last got further with uncommitted entries. Never for the only voter, which has nobody to hand over to.
+ * Returns the time at which this leader counts as stuck unless it makes progress. That is `GRAY_ELECTION_TIMEOUTS`
+ * after its oldest unfinished write was issued, or after its uncommitted entries last made progress towards a quorum.
+ * Infinity for a leader without peers, which has no successor.
  */
 export function stuckAt(core: Core, leader: Leader): Millis {
   if (leader.peers.size === 0) return Infinity;

@@ -33,7 +33,7 @@ function begin(core: Core, to: MemberId, refs: Ref[], now: Millis): void {
   core.handover = { to, refs, deadline: now + core.options.electionTimeoutMaxMs, askedAt: -Infinity };
 }
 
-/** Returns the voter with the newest log among those heard recently; the first by id of equal ones. */
+/** Returns the recently heard voter with the highest match index, or null. In a tie the first in `peers` wins. */
 function bestSuccessor(core: Core, leader: Leader, now: Millis): MemberId | null {
   let best: MemberId | null = null;
   let bestMatch = -1;
@@ -50,8 +50,8 @@ function bestSuccessor(core: Core, leader: Leader, now: Millis): MemberId | null
 }
 
 /**
- * Tells the target to start its election once it has the whole log. Repeated each heartbeat, since the message may get
- * lost.
+ * Sends `timeoutNow` to the target of a leadership transfer once the target has the whole log. Repeats the message
+ * every heartbeat interval, because it may get lost.
  */
 export function offerLeadership(core: Core, now: Millis): void {
   const { role, handover } = core;
@@ -69,8 +69,8 @@ export function offerLeadership(core: Core, now: Millis): void {
 }
 
 /**
- * Ends the transfer when its result is known or its time is over. Called before and after each step. It has succeeded
- * only when the target is seen to lead.
+ * Ends a leadership transfer when a new leader is known or the deadline has passed. Called before and after each step.
+ * The transfer has succeeded only if the new leader is the target.
  */
 export function watchHandover(core: Core, now: Millis): void {
   const { handover } = core;
@@ -94,9 +94,9 @@ function settle(core: Core, refs: readonly Ref[], ok: boolean): void {
 }
 
 /**
- * Gives up leadership when this leader sends heartbeats but makes no progress, because its disk or the commit of its
- * oldest entry is stuck. It first tries to hand over. If no node takes it, it steps down and does not stand for a
- * while.
+ * Gives up leadership when this leader sends heartbeats but makes no progress, because a disk write or the commit of
+ * its oldest entry is stuck. The leader first tries a leadership transfer. If that fails, it steps down and does not
+ * stand for one extra election timeout.
  */
 export function abdicateWhenStuck(core: Core, leader: Leader, now: Millis): void {
   if (now < stuckAt(core, leader)) {
@@ -106,7 +106,7 @@ export function abdicateWhenStuck(core: Core, leader: Leader, now: Millis): void
   abdicate(core, leader, now, 'neither its disk nor its oldest entry has made progress');
 }
 
-/** Gives up leadership in the same way once this leader's own removal is committed. Called after each step. */
+/** Transfers leadership, or else steps down, once this leader's own removal is committed. Called after each step. */
 export function retireWhenLeft(core: Core, now: Millis): void {
   if (core.role.kind === 'leader' && hasLeft(core))
     abdicate(core, core.role, now, 'it is no longer a member');

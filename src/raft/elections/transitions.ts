@@ -32,8 +32,9 @@ export function newFollower(now: Millis): Follower {
 }
 
 /**
- * The election timer is restarted only if this node led. A candidate that cannot win would otherwise delay one that
- * can, with each new term. The vote is cleared only by a higher term, or this node could vote twice in one.
+ * Makes this node a follower in `term`. Restarts the election timer only if this node was the leader: otherwise a
+ * candidate that cannot win would, with each new term, delay a node that can. Clears the vote only for a higher term,
+ * so that this node never votes twice in one term.
  */
 export function becomeFollower(core: Core, term: Term, leader: MemberId | null, now: Millis): Follower {
   invariant(term >= core.term, 'terms never fall');
@@ -47,7 +48,10 @@ export function becomeFollower(core: Core, term: Term, leader: MemberId | null, 
   return follower;
 }
 
-/** Changes nothing durable. The old leader is forgotten, so that this node can grant the pre-votes of others. */
+/**
+ * Starts a pre-vote round, which changes no durable state. Forgets the old leader, so that this node can grant the
+ * pre-votes of other nodes.
+ */
 export function becomePreCandidate(core: Core, now: Millis): PreCandidate {
   invariant(core.role.kind !== 'leader', 'a leader does not campaign');
   core.leader = null;
@@ -99,7 +103,8 @@ export function becomeCandidate(
 export function becomeLeader(core: Core, now: Millis): Leader {
   const { durable } = core.writes;
   invariant(core.role.kind === 'candidate', 'only a candidate becomes leader');
-  // Peers that are far away or slow need as long to answer an append as they needed to vote.
+  // Extend the first CheckQuorum deadline by the time that the election took: distant or slow peers need as long to
+  // answer an append as they needed to vote.
   const ballotMs = distanceMs(core, core.role.standsSince, now);
   invariant(durable.term === core.term && durable.votedFor === core.id, 'a leader has its own vote on disk');
   const noopIndex = core.log.lastIndex + 1;
@@ -123,8 +128,8 @@ export function becomeLeader(core: Core, now: Millis): Leader {
 }
 
 /**
- * Returns how long the peers took to answer, at most an election timeout. If it took longer, this process was held up
- * itself, perhaps for hours, and must not wait for as long again.
+ * Returns how long the peers took to answer a request sent at `askedAt`, capped at the election timeout. A longer time
+ * means that this process itself was paused, perhaps for hours, which must not extend its timeouts.
  */
 function distanceMs({ options }: Core, askedAt: Millis, now: Millis): Millis {
   return Math.min(now - askedAt, options.electionTimeoutMaxMs);
@@ -139,8 +144,8 @@ function peersFrom(core: Core, next: number, now: Millis): Map<MemberId, Progres
 }
 
 /**
- * Reads that are not confirmed end with the leadership. Proposals stay in the log, and a later leader decides about
- * them.
+ * Fails all unconfirmed reads when this node stops leading. Uncommitted proposals stay in the log; a later leader
+ * commits or overwrites them.
  */
 function leaveLeadership(core: Core, leader: Leader, now: Millis): void {
   for (const ref of leader.reads.abandon())

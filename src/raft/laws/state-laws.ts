@@ -25,7 +25,7 @@ function checkLeadership(core: Core, leader: Leader): void {
   invariant(leader.noopIndex <= core.log.lastIndex, 'a leader never loses its own entries');
 }
 
-/** Checks invariants that look at the whole state, in tests and the simulator. */
+/** Checks the expensive invariants of one state. Used only in tests and the simulator. */
 export function checkStateThoroughly(core: Core): void {
   checkTail(core);
   if (core.role.kind === 'leader') checkPeers(core, core.role);
@@ -61,7 +61,8 @@ function checkPeers(core: Core, leader: Leader): void {
     invariant(peer.match < peer.next, 'the next entry is beyond what matches');
     invariant(peer.next <= core.log.lastIndex + 1, 'the next entry is at most one beyond the log');
     invariant(peer.match <= core.log.lastIndex, 'a match is inside the log');
-    // The barrier was sent to this peer, or to the same node when it was a member before.
+    // Compare with the leader's newest barrier, not with `peer.readSeqSent`: a member that was removed and added again
+    // may confirm a barrier that it received before its removal.
     invariant(peer.readSeq <= leader.reads.latest, 'only a barrier of this leader is confirmed');
   }
 }

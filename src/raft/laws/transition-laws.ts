@@ -5,7 +5,7 @@ import { quorumMin } from '../members/quorum.ts';
 import { checkStateThoroughly } from './state-laws.ts';
 import type { LogIndex, MemberId, Term } from '../contract/types.ts';
 
-/** The values of the previous state that these checks need. One record for each node, overwritten by each step. */
+/** The values from before a step that `checkTransition` compares. Each node reuses one such object for all steps. */
 export interface Before {
   term: Term;
   votedFor: MemberId | null;
@@ -54,7 +54,7 @@ export function remember(before: Before, core: Core): Before {
   return before;
 }
 
-/** Checks what a step may never decrease, and what may change only once. Cheap enough for production. */
+/** Checks that a step decreased no term or cursor and changed no vote or committed entry. Runs in production too. */
 export function checkTransition(before: Before, core: Core): void {
   invariant(core.term >= before.term, 'terms never fall');
   invariant(core.committed >= before.committed, 'commit never goes back');
@@ -72,7 +72,7 @@ export function checkTransition(before: Before, core: Core): void {
   if (core.term === before.term) checkSameTerm(before, core);
 }
 
-/** Checks invariants that look at the whole state, in tests and the simulator. */
+/** Checks the expensive invariants after a step. Used only in tests and the simulator. */
 export function checkThoroughly(before: Before, core: Core): void {
   checkStateThoroughly(core);
   checkCommit(before, core);

@@ -9,12 +9,12 @@ export function entryBytes(entry: Entry): number {
   return ENTRY_OVERHEAD_BYTES + (entry.kind === 'command' ? entry.data.length : 0);
 }
 
-/** Unused slots at the head before the array is moved down. */
+/** Minimum number of unused slots at the start of the array before the entries are copied into a new array. */
 const HEAD_SLACK = 1024;
 
 /**
- * The newest entries, in memory: a deque whose head is `first`. Entries leave at the head when memory is short, and at
- * the end when the log is truncated.
+ * The newest log entries, cached in memory in a deque that starts at index `first`. Entries are evicted from the front
+ * when the cache is too large, and removed from the back when the log is truncated.
  */
 export class EntryTail {
   #entries: (Entry | undefined)[] = [];
@@ -52,7 +52,7 @@ export class EntryTail {
     this.#bytes += entryBytes(entry);
   }
 
-  /** Returns entries from `from` to `to`: at least one, and no further one that would exceed `bytesMax`. */
+  /** Returns the entries from `from` to `to`, inclusive, up to a total of `bytesMax`, but at least one entry. */
   slice(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[] {
     invariant(from >= this.#first && from <= to && to < this.end, 'the range is in memory');
     const slice: Entry[] = [];

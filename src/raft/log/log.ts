@@ -7,7 +7,7 @@ import { MembershipHistory } from './membership-history.ts';
 import { TermRuns } from './term-runs.ts';
 import type { LogIndex, Position, Term } from '../contract/types.ts';
 
-/** What storage has not been told yet: truncate at `truncateFrom`, then append. */
+/** Log changes that have not been handed to storage yet: truncate from `truncateFrom`, then append. */
 export interface Unwritten {
   readonly truncateFrom: LogIndex | null;
   readonly append: readonly Entry[];
@@ -87,7 +87,7 @@ export class RaftLog {
     return this.#terms.termAt(index);
   }
 
-  /** Whether the entry was removed from the log. */
+  /** Whether the entry at `index` was removed by compaction. */
   isCompacted(index: LogIndex): boolean {
     return index <= this.#terms.baseIndex;
   }
@@ -99,7 +99,7 @@ export class RaftLog {
     return { index, term };
   }
 
-  /** Returns null if it is compacted (term-runs.ts). */
+  /** Returns the last position at or below `index` whose term is at most `term`; null if it is below the base. */
   lastWithTermAtMost(index: LogIndex, term: Term): Position | null {
     return this.#terms.lastWithTermAtMost(index, term);
   }
@@ -142,8 +142,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns entries from `from` to `to`, which must be in memory: at least one, and at most `bytesMax` unless the first
-   * is larger.
+   * Returns the entries from `from` to `to`, inclusive, up to a total of `bytesMax`, but at least one entry. The range
+   * must be in memory.
    */
   slice(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[] {
     return this.#tail.slice(from, to, bytesMax);
@@ -157,7 +157,7 @@ export class RaftLog {
     return this.#written < this.lastIndex || this.#truncateFrom !== null;
   }
 
-  /** Returns everything that storage has not been told yet, and marks it as told. */
+  /** Returns the log changes that have not been handed to storage yet, and marks them as handed over. */
   takeUnwritten(): Unwritten {
     const from = this.#written + 1;
     const append = from <= this.lastIndex ? this.#tail.slice(from, this.lastIndex, Infinity) : [];

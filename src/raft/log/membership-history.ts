@@ -3,9 +3,9 @@ import type { Membership, MembershipAt } from '../contract/membership.ts';
 import type { LogIndex } from '../contract/types.ts';
 
 /**
- * The memberships that the log contains, as a stack on top of the one in force at its base. The top is in force from
- * the moment it is appended (Raft §6). Truncation may remove several at once: after a restart it is unknown which were
- * committed.
+ * The memberships that the log contains, as a stack whose bottom is the membership in force at the log's base. The top
+ * is in force from the moment it is appended (Raft §6). One truncation may remove several memberships, so all are kept:
+ * after a restart it is unknown which of them were committed.
  */
 export class MembershipHistory {
   readonly #stack: MembershipAt[];
@@ -56,7 +56,7 @@ export class MembershipHistory {
     this.#latest = top.membership;
   }
 
-  /** Drops those that were replaced at or below `base`. */
+  /** Drops the memberships that a newer membership replaced at or below the index `base`. */
   compact(base: LogIndex): void {
     const inForce = this.#stack.findLastIndex((each) => each.index <= base);
     this.#stack.splice(0, inForce);

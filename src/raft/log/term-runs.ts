@@ -17,7 +17,7 @@ export class TermRuns {
   readonly #runs: TermRun[];
   #lastIndex: LogIndex;
 
-  /** `runs`: those of the entries after `base`, up to `lastIndex`. */
+  /** `runs` are the term runs of the entries after `base`, up to `lastIndex`. */
   constructor(base: Position, runs: readonly TermRun[], lastIndex: LogIndex) {
     const [first] = runs;
     invariant(
@@ -102,8 +102,8 @@ export class TermRuns {
   }
 
   /**
-   * Returns the number of the run that contains `index`; -1 below the base. Most calls ask for the end, so that is
-   * checked first.
+   * Returns the array position of the run that contains `index`; -1 below the base. The last run is checked first,
+   * because most calls ask about the end of the log.
    */
   #runAt(index: LogIndex): number {
     if (index >= this.#last.from) return this.#runs.length - 1;
@@ -112,7 +112,8 @@ export class TermRuns {
 }
 
 /**
- * Returns the last run before `end` for which `holds` is true; -1 for none. It must be true for a prefix of the runs.
+ * Returns the array position of the last run before `end` that satisfies `holds`; -1 for none. This is a binary search,
+ * so the runs that satisfy `holds` must all come first.
  */
 function lastWhere(runs: readonly TermRun[], end: number, holds: (run: TermRun) => boolean): number {
   let low = -1;

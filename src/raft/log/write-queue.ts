@@ -1,7 +1,7 @@
 import { invariant } from '../contract/assert.ts';
 import type { HardState, LogIndex, Millis, WriteSeq } from '../contract/types.ts';
 
-/** What would survive a crash now. */
+/** The term, vote and last log index that are synced to disk and would survive a crash now. */
 export interface Durable extends HardState {
   readonly index: LogIndex;
 }
@@ -15,11 +15,11 @@ interface InFlight {
 }
 
 /**
- * The ordered stream of writes, and what is durable of it.
+ * Tracks the writes that were issued to storage, in order, and derives what is durable.
  *
- * Each unfinished write stores the index that its acknowledgement will prove. A truncation lowers that index for all of
- * them, and `durable` too. So if entries are replaced and then replaced again before the first write is acknowledged,
- * that acknowledgement does not count for the new ones:
+ * Each unfinished write records the log index that will be durable once storage acknowledges the write. A truncation
+ * lowers that index in all unfinished writes, and in `durable` too. So if entries are replaced while their write is in
+ * flight, the acknowledgement of that write does not count for the replacements:
  *
  *   issue #1  append 5..6      in flight  #1 → 6
  *   truncate from 5            in flight  #1 → 4
@@ -55,15 +55,15 @@ export class WriteQueue {
     return this.#inFlight[0]?.issuedAt ?? null;
   }
 
-  /** State for fingerprint.ts, without times and numbers. */
+  /** Returns the queue's state for fingerprint.ts, without times and sequence numbers. */
   inside(): unknown {
     const inFlight = this.#inFlight.map(({ hardState, lastIndex }) => [hardState, lastIndex]);
     return [this.#durable, this.#lastHardState, inFlight];
   }
 
   /**
-   * Adds a write. One without entries still proves the last index of the log, because storage keeps the order of
-   * writes.
+   * Records a new write and returns its sequence number. Even a write without entries makes the log durable up to
+   * `lastIndex`, because storage completes writes in order.
    */
   issue(hardState: HardState, lastIndex: LogIndex, now: Millis): WriteSeq {
     this.#issued += 1;

@@ -36,8 +36,8 @@ export function mayReconfigure({ role, handover, committed, log }: Core): boolea
 }
 
 /**
- * Called after a commit. A committed joint membership, whichever term began it, is followed by the one without the old
- * voters.
+ * Advances a membership change after a commit. If a joint membership is committed, from any term, appends the final
+ * membership without the old voters. If a final membership is committed, stops replicating to removed members.
  */
 export function settleMembership(core: Core, leader: Leader, now: Millis): void {
   const { membership, membershipIndex } = core.log;
@@ -48,8 +48,8 @@ export function settleMembership(core: Core, leader: Leader, now: Millis): void 
 }
 
 /**
- * Appends a membership. Members that it removes are still sent the log until it is committed, because that may need
- * them.
+ * Appends a membership entry and starts replicating to new members. Removed members still receive the log until the
+ * entry is committed, because the commit may need their acknowledgements.
  */
 function enter(core: Core, leader: Leader, membership: Membership, now: Millis): void {
   invariant(membership.voters.length > 0, 'a membership has a voter');
@@ -62,7 +62,7 @@ function enter(core: Core, leader: Leader, membership: Membership, now: Millis):
   }
 }
 
-/** Returns the membership in force if it changed since the last drain. */
+/** Returns the membership in force if it changed or became committed since the last drain; otherwise null. */
 export function takeMembers(core: Core): MembersInForce | null {
   const { committed, log, announcedMembers: told } = core;
   const { membership, membershipIndex: index } = log;
@@ -72,7 +72,7 @@ export function takeMembers(core: Core): MembersInForce | null {
   return core.announcedMembers;
 }
 
-/** Whether this leader's removal is committed. It leads until then, without counting itself, and no longer. */
+/** Whether this node's removal from the voters is committed. Until then a removed leader keeps leading. */
 export function hasLeft({ id, committed, log }: Core): boolean {
   const { membership, membershipIndex } = log;
   return committed >= membershipIndex && membership.outgoing.length === 0 && !membership.voters.includes(id);

@@ -3,7 +3,10 @@ import type { Core } from '../state/core.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { Fetch } from '../contract/io.ts';
 
-/** Size of one read from storage, in appends. With smaller reads, a restart with a million keys took 10 % longer. */
+/**
+ * Size of one storage read of entries to apply, as a multiple of `appendBytesMax`. With smaller reads, a restart with a
+ * million keys took 10 % longer.
+ */
 const APPENDS_AT_ONCE = 8;
 
 /**
@@ -21,7 +24,7 @@ function readyThrough(core: Core): number {
   return Math.min(core.committed, core.writes.durable.index);
 }
 
-/** Entries that were read from storage come first, then those that follow them in memory. */
+/** Returns the next entries to apply: first those that were read from storage, then those that follow in memory. */
 function handOut(core: Core): readonly Entry[] {
   const fetched = core.fetches.applyEntries;
   core.fetches.applyEntries = [];
@@ -34,7 +37,10 @@ function handOut(core: Core): readonly Entry[] {
   return fetched.length === 0 ? inMemory : [...fetched, ...inMemory];
 }
 
-/** Orders one range at a time, and the next one only when the last is applied. So a long replay needs little memory. */
+/**
+ * Requests the next range of entries to apply from storage, but only after the previous range is applied. So replaying
+ * a long log needs little memory.
+ */
 function orderApply(core: Core, fetches: Fetch[]): void {
   const from = core.handedOut + 1;
   if (from >= core.log.tailFirst || core.fetches.applyFetch !== null || core.applied < core.handedOut) return;
@@ -49,7 +55,7 @@ function orderApply(core: Core, fetches: Fetch[]): void {
   });
 }
 
-/** Committed entries never change, so the answer is valid whatever happened since it was ordered. */
+/** Receives entries that storage read for applying. They cannot be stale, because committed entries never change. */
 export function onApplyFetched(core: Core, entries: readonly Entry[]): void {
   core.fetches.applyFetch = null;
   core.fetches.applyEntries = entries;

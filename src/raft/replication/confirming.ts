@@ -30,7 +30,8 @@ function likelyQuorum(core: Core, leader: Leader): ReadonlySet<MemberId> {
 }
 
 /**
- * Peers in the order of their last answer. Within one millisecond, the newest read barrier that they confirmed decides.
+ * Returns the peers, most recently answering first. In a tie, the peer that confirmed the newer read barrier comes
+ * first. Disconnected peers come last.
  */
 function likeliestFirst({ linksDown }: Core, leader: Leader): readonly Progress[] {
   const answeredAt = ({ id, answeredAt: at }: Progress): Millis => (linksDown.has(id) ? -Infinity : at);

@@ -4,13 +4,16 @@ import type { Append, InstallSnapshot } from '../contract/message.ts';
 import { storeEntries } from '../state/store-entries.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
-/** How many heartbeats an answer may wait for the disk. More than 1, so that an append usually gets a single answer. */
+/**
+ * After this many heartbeat intervals without a reply, a follower answers an append at once instead of waiting for its
+ * disk. More than 1, so that an append usually gets only one reply.
+ */
 const SILENT_HEARTBEATS_MAX = 2;
 
-/** A leader whose messages were delayed for this long, and never stopped, is taken to be far away instead. */
+/** If the leader's messages keep arriving late for this long, the follower accepts the delay as normal latency. */
 const LATE_MS_MAX = 10_000;
 
-/** An append of this term's leader: compares logs, stores new entries and prepares the answer. */
+/** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the reply. */
 export function onAppend(core: Core, message: Append, now: Millis): void {
   const follower = hearLeader(core, message.from, now);
   if (follower === null) return;
@@ -19,11 +22,11 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
   const known = isKnownAlready(core, follower, message, now);
   storeEntries(core, message.entries);
   const matched = message.prev.index + message.entries.length;
-  // Committed entries are in the log of every later leader (Leader Completeness), so this log equals the leader's up to
-  // there.
+  // This log also matches the leader's log up to this node's commit index, because every later leader has all committed
+  // entries (Leader Completeness).
   follower.accepted = Math.max(follower.accepted, matched, core.committed);
-  // Figure 2 of the Raft paper says "index of last new entry". That is the end of what this append proves to be equal,
-  // not the end of this log: what follows may be of another leader.
+  // Cap the commit index at `accepted`, not at the end of this log: later entries may be from another leader. This is
+  // the "index of last new entry" in Figure 2 of the Raft paper.
   core.committed = Math.max(core.committed, Math.min(message.commit, follower.accepted));
   if (!known && !mayWaitForDisk(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
@@ -31,8 +34,9 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
 }
 
 /**
- * The leader has compacted the entries that follow this log. If this log contains the leader's base after all, the
- * message counts as an empty append behind it. If not, the runtime is told to fetch a snapshot.
+ * Handles the leader's notice that it has compacted the entries which this node needs. If this node's log contains the
+ * leader's base after all, the message counts as an empty append after that base. Otherwise the next drain tells the
+ * runtime to fetch a snapshot.
  */
 export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Millis): void {
   const follower = hearLeader(core, message.from, now);
@@ -46,10 +50,10 @@ export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Mil
 }
 
 /**
- * Remembers the leader's newest message that was not delayed. On a slow link megabytes may be queued, and they still
- * arrive long after their sender stepped down or stopped. A message counts as delayed if, since the last one that was
- * not, the leader's clock has advanced by less than half as much as this node's. So neither the distance nor the
- * difference between the clocks matters.
+ * Records the leader's newest message that was not delayed. On a slow link megabytes may be queued, and they still
+ * arrive long after their sender stepped down or stopped. A message counts as delayed if, since the last punctual
+ * message, the leader's clock has advanced by less than half as much as this node's clock. So neither a constant
+ * latency nor an offset between the clocks matters.
  */
 function noteSentAt(follower: Follower, sentAt: Millis, now: Millis): void {
   follower.sentAt = Math.max(follower.sentAt, sentAt);
@@ -59,7 +63,7 @@ function noteSentAt(follower: Follower, sentAt: Millis, now: Millis): void {
   follower.inTime = { sentAt: follower.sentAt, heardAt: now };
 }
 
-/** Returns, once, the leader that has the snapshot that this node needs. */
+/** Returns the leader if it has offered this node a snapshot since the last call; otherwise null. */
 export function takeSnapshotOffer(core: Core): MemberId | null {
   if (core.role.kind !== 'follower' || !core.role.snapshotOffered) return null;
   core.role.snapshotOffered = false;
@@ -67,8 +71,8 @@ export function takeSnapshotOffer(core: Core): MemberId | null {
 }
 
 /**
- * The append only reports a commit index, shortly after this node's last answer. It needs no answer of its own: entries
- * that are not acknowledged yet will be when they are durable.
+ * Whether an append needs no reply, because it only carries a new commit index and this node has replied within the
+ * last half heartbeat interval. Entries that are still unacknowledged are acknowledged when they become durable.
  */
 function isKnownAlready(core: Core, follower: Follower, message: Append, now: Millis): boolean {
   return (
@@ -80,7 +84,10 @@ function isKnownAlready(core: Core, follower: Follower, message: Append, now: Mi
   );
 }
 
-/** Whether this log contains the position. Every later leader has what is committed here, compacted or not. */
+/**
+ * Whether this log matches the leader's at the given position. A committed index always matches, even if it is
+ * compacted, because every later leader has all committed entries.
+ */
 function holds(core: Core, { index, term }: Position): boolean {
   return index <= core.committed || core.log.termAt(index) === term;
 }
@@ -112,9 +119,8 @@ function reject(core: Core, message: Append): void {
 }
 
 /**
- * Whether the answer can wait until the new entries are durable, so that one answer is enough. It cannot when the
- * append has a new read barrier, or when the leader has not had an answer for two heartbeats, however slow this disk
- * is.
+ * Whether the reply to an append can wait until the new entries are durable, which saves a second reply. The reply
+ * cannot wait if the append has a new read barrier, or if this node has not replied for two heartbeat intervals.
  */
 function mayWaitForDisk(core: Core, follower: Follower, message: Append, now: Millis): boolean {
   const barrier = message.readSeq > follower.readSeq;

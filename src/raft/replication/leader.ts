@@ -42,26 +42,27 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
   const { result } = message;
   const index = result.accepted ? result.match : result.prevIndex;
   if (message.readSeq > role.reads.latest || index > core.log.lastIndex) {
-    core.malformed += 1; // Echoes what we never sent.
+    core.malformed += 1; // Echoes a barrier or index that this leader never sent.
     return;
   }
   if (!result.accepted && hasLost(peer, result, message.sentAt)) {
     peer.forget();
-    // Without this peer, the remaining quorum may be further behind. Catching up then counts as progress.
+    // Restart the progress timer. Without this peer the quorum's match index may be lower, and the other peers'
+    // catching up must count as progress.
     role.quorumMatch = 0;
     role.progressAt = now;
   }
   if (peer.hasForgotten) return void core.forgetful.push(peer.id);
-  // Counts from when the append was sent. An answer that waited in the queue of a paused process says nothing about the
-  // present.
+  // Record when the answered append was sent, not when the reply arrived. A reply that waited in a queue while this
+  // process was paused does not prove that the peer is alive now.
   peer.answeredAt = Math.max(peer.answeredAt, Math.min(message.sentAt, now));
   noteContact(core, role, peer, now);
   peer.readSeq = Math.max(peer.readSeq, message.readSeq);
   if (result.accepted) {
     const hasMore = result.match > peer.match;
     peer.accepted(result.match, now);
-    // On a slow link appends wait behind each other, so every answer belongs to an old one. The peer is alive all the
-    // same.
+    // A peer that acknowledges new entries while more are in flight counts as alive now. On a slow link appends queue
+    // up, so the echoed send time is always old.
     if (hasMore && peer.inFlight > 0 && now >= core.listensUntil) peer.contactAt = now;
     advanceCommit(core, role, now);
   } else {
@@ -71,8 +72,9 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
 }
 
 /**
- * Updates when the peer was last heard. The shortest round trip is added, because counting from the sending alone would
- * depose a leader whose followers are far away. Patience grows only if a quorum was silent, not a single peer.
+ * Updates when the peer was last known to be alive: the send time of the answered append plus the shortest round trip.
+ * The send time alone would depose a leader whose followers are far away. A gap in contact extends future timeouts
+ * (silences.ts) only if a quorum was silent, not a single peer.
  */
 function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): void {
   peer.roundTripMs = Math.min(peer.roundTripMs, now - peer.answeredAt);
@@ -84,20 +86,20 @@ function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): v
 }
 
 /**
- * Whether the peer refuses entries that it has acknowledged, so that its disk was rolled back. Within the term of a
- * leader, a follower never removes an entry that it acknowledged to it. So a correct peer cannot send such an answer to
- * an append that left after the acknowledgement. Answers to a message of an older term have `prevIndex` 0 (dispatch.ts)
- * and do not count.
+ * Whether the peer rejects entries that it has acknowledged, which means that its disk was rolled back. Within one
+ * term, a follower never removes an entry that it has acknowledged to the leader. So a correct peer cannot send this
+ * rejection for an append that was sent after the acknowledgement. Replies to a message of an older term have
+ * `prevIndex` 0 (dispatch.ts) and do not count.
  */
 function hasLost(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis): boolean {
   return prevIndex > 0 && prevIndex <= peer.match && sentAt > peer.matchedAt;
 }
 
 /**
- * Looks for the last position that both logs contain. The hint is the follower's last position whose term is at most
- * ours at `prev`. The logs cannot be equal after our own last position whose term is at most that of the hint. So each
- * round trip skips a whole term instead of one entry. If the position found is compacted, the peer needs a snapshot
- * (replication.ts).
+ * Chooses the next index to probe after a follower rejected an append. The follower's hint is its last position whose
+ * term is at most the term of `prev`. The logs cannot match after the leader's last position whose term is at most the
+ * hint's term. So each round trip skips a whole term instead of one entry. If the position found is compacted, the
+ * follower is offered a snapshot (replication.ts).
  */
 function onRejected(core: Core, peer: Progress, rejection: AppendRejected): void {
   if (peer.isStaleRejection(rejection.prevIndex)) return;
@@ -107,8 +109,9 @@ function onRejected(core: Core, peer: Progress, rejection: AppendRejected): void
 }
 
 /**
- * Commits what a quorum holds. Counting copies commits only entries of this term, and earlier ones with them (Raft
- * §5.4.2); these are the entries from the no-op on. The leader's own copy counts once it is durable.
+ * Advances the commit index to the highest index that is durable on a quorum. Only entries of this term, from the no-op
+ * on, are committed by counting replicas; earlier entries are committed with them (Raft §5.4.2). The leader's own copy
+ * counts once it is durable.
  */
 export function advanceCommit(core: Core, leader: Leader, now: Millis): void {
   const index = quorumMin(core.log.membership, (id) =>

@@ -7,15 +7,15 @@ import type { Progress } from '../state/progress.ts';
 import { commitDueAt } from '../elections/timing.ts';
 import type { LogIndex, Millis } from '../contract/types.ts';
 
-/** A part of the log for one append. Peers at the same place share it, so it is encoded once. */
+/** The entries of one append. Peers with the same next index share one slice, so that it is encoded only once. */
 interface Slice {
   readonly entries: readonly Entry[];
   readonly bytes: number;
 }
 
 /**
- * Sends each peer what it lacks, once for each drain. So any number of proposals share one append, and appends grow
- * with the load.
+ * Sends each peer the entries that it lacks, once per drain. So all proposals since the last drain share an append, and
+ * appends get larger as the load grows.
  */
 export class Replication {
   readonly #core: Core;
@@ -55,8 +55,8 @@ export class Replication {
   }
 
   /**
-   * Whether to send an append without entries: as heartbeat, for a new commit index or read barrier, or to find out
-   * whether earlier ones got lost.
+   * Whether to send the peer an append without entries: as a heartbeat, for a new commit index or read barrier, or as a
+   * probe of the peer's log.
    */
   #mustSpeak(peer: Progress): boolean {
     if (this.#isAwaited(peer)) return true;
@@ -110,8 +110,8 @@ export class Replication {
   }
 
   /**
-   * Returns the next entries for a peer, from memory or as fetched earlier. Null if they have to be read from storage,
-   * which is then ordered.
+   * Returns the next entries for a peer, from memory or from an earlier storage read. Returns null if the entries are
+   * only on disk; for a peer that is not being probed, a storage read is then requested.
    */
   #take(peer: Progress): Slice | null {
     const { log, options } = this.#core;
@@ -151,22 +151,22 @@ function sliceOf(entries: readonly Entry[]): Slice {
 }
 
 /**
- * Entries that storage has read for a peer. They are dropped if this leadership has ended or the peer's next entry is
- * another one by now.
+ * Receives entries that storage has read for a peer. They are never sent if this node no longer leads, or if the peer's
+ * next index has changed meanwhile.
  */
 export function onPeerFetched(core: Core, fetch: number, entries: readonly Entry[]): void {
   if (core.role.kind !== 'leader') return;
   for (const peer of core.role.peers.values()) {
     if (peer.fetch !== fetch) continue;
-    // Storage is removing these entries. A new order would fail as well, again and again; `voidCompactedOrders` ends
-    // this one.
+    // An empty result means that storage is compacting these entries. Leave the fetch pending, because retrying would
+    // fail in a loop. `voidCompactedOrders` clears the fetch when the compaction is reported.
     if (entries.length === 0) return;
     peer.fetch = null;
     peer.fetched = entries;
   }
 }
 
-/** Drops orders for entries that are compacted by now. Those peers need a snapshot. */
+/** Cancels pending storage reads for peers whose next entry is compacted by now. Those peers need a snapshot. */
 export function voidCompactedOrders(core: Core): void {
   if (core.role.kind !== 'leader') return;
   for (const peer of core.role.peers.values()) if (core.log.isCompacted(peer.next)) peer.fetch = null;

@@ -7,8 +7,8 @@ interface Batch {
 }
 
 /**
- * The entries that this leader has appended and not committed: their size and age. Stores one record for each moment,
- * not for each entry.
+ * Tracks the size and age of the entries that this leader has appended but not committed. Entries that were appended at
+ * the same time share one record.
  */
 export class Backlog {
   readonly #batches: Batch[] = [];
@@ -24,14 +24,14 @@ export class Backlog {
   }
 
   /**
-   * Whether a proposal of this size may enter. An empty backlog admits any size, so that a single large proposal always
-   * passes.
+   * Whether a proposal of `bytes` bytes fits within `bytesMax`. An empty backlog admits any size, so that a single
+   * large proposal is never refused forever.
    */
   admits(bytes: number, bytesMax: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= bytesMax;
   }
 
-  /** `bytes`: size of the payloads; 0 for a no-op, which is never refused. */
+  /** Records entries appended up to index `last`. `bytes` is their payload size; 0 for a no-op or a membership. */
   add(last: LogIndex, bytes: number, now: Millis): void {
     this.#bytes += bytes;
     const newest = this.#batches[this.#batches.length - 1];

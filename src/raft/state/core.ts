@@ -11,8 +11,8 @@ import type { LogIndex, MemberId, Millis, Position, ReadSeq, Ref, Term } from '.
 import type { WriteQueue } from '../log/write-queue.ts';
 
 /**
- * The complete state of one node's Raft. `raft.ts` owns it, and each module of this folder has the rules of one
- * subject. The state that only one role needs is in `role` and is dropped with it.
+ * The complete state of one node's Raft. `raft.ts` owns it; the modules in `elections`, `replication` and `members`
+ * change it. State that only one role needs is in `role` and is dropped when the role ends.
  *
  *   log.base ≤ applied ≤ handedOut ≤ committed ≤ log.last,  handedOut ≤ writes.durable.index ≤ log.last
  */
@@ -36,13 +36,13 @@ export interface Core {
   /** The term in which `leaderHeardAt` was set. */
   leaderHeardIn: Term;
   electionDeadline: Millis;
-  /** When the last drain asked to be woken; the time of the step, once an input has arrived since then. */
+  /** When the next call into the core is due: the `wakeAt` of the last drain, or the time of the last step since. */
   wakeAt: Millis;
-  /** Election and quorum timeouts are ignored until this time, because this process was held up (absence.ts). */
+  /** Election and quorum timeouts are ignored until this time, because this process was paused (absence.ts). */
   listensUntil: Millis;
   /**
-   * An election deadline earlier than the usual one: the connection to the leader closed, or this node has just reached
-   * a quorum.
+   * Time of an early election attempt, or null. Set when the connection to the leader closes, or when a starting node
+   * becomes connected to a quorum.
    */
   hintDeadline: Millis | null;
   /** Peers connected since the start. Null once this node has heard a leader, voted or stood for election. */
@@ -56,14 +56,14 @@ export interface Core {
   /** The newest term that began because a leader handed over (thesis §3.10). */
   handoverTerm: Term | null;
   readonly fetches: Fetches;
-  /** The newest question of a candidate for entries whose answer is being read from storage; one at a time. */
+  /** The newest pull request of a pre-candidate whose entries are being read from storage; null if there is none. */
   serving: ServedPull | null;
-  /** Messages that promise nothing and can leave at the next drain: refusals and answers to pre-votes. */
+  /** Messages to send at the next drain. Votes and acknowledgements are added only once they are durable. */
   outbox: Message[];
   settled: Settled[];
   /** Peers that have lost entries which they had acknowledged; reported at the next drain. */
   forgetful: MemberId[];
-  /** What the last drain reported. */
+  /** The term, leader and role that a drain last reported. */
   announced: Leadership;
   announcedMembers: MembersInForce | null;
   /** Number of messages dropped because no correct peer sends them. */
@@ -75,63 +75,64 @@ export type RoleState = Follower | PreCandidate | Candidate | Leader;
 export interface Follower {
   readonly kind: 'follower';
   /**
-   * This node's log equals that of this term's leader up to here; 0 before its first append. What follows may differ,
-   * so it is neither acknowledged nor committed.
+   * The index up to which this node's log is known to match the log of this term's leader; 0 before the first append.
+   * Later entries may differ, so they are neither acknowledged nor committed.
    */
   accepted: LogIndex;
   /**
    * The leader's commit index, which is above `accepted` while this node lacks entries; null before the first append.
    */
   leaderCommitted: LogIndex | null;
-  /** The last match that was reported to the leader, and when. At first the start of this role. */
+  /** The last match index reported to the leader, and when. Initially 0 and the time at which this role began. */
   acked: LogIndex;
   ackedAt: Millis;
-  /** The leader expects an answer even if `acked` stays the same. */
+  /** True if the next drain must reply to the leader even though the match index has not grown. */
   ackOwed: boolean;
-  /** From the newest append of this term; the answer echoes both. */
+  /** The read barrier and send time of the leader's newest append in this term. The reply echoes both. */
   readSeq: ReadSeq;
   sentAt: Millis;
-  /** The newest message of the leader that was not delayed, by its clock and by this node's (follower.ts). */
+  /** Send time (leader's clock) and arrival time (local clock) of the newest undelayed message (follower.ts). */
   inTime: { readonly sentAt: Millis; readonly heardAt: Millis };
   /** The leader has compacted entries that this node lacks; reported at the next drain. */
   snapshotOffered: boolean;
-  /** The candidate that this node has voted for in this term. It is told once the vote is durable. */
+  /** The candidate that this node has voted for but not answered yet. The grant is sent once the vote is durable. */
   voteOwedTo: MemberId | null;
 }
 
 export interface PreCandidate {
   readonly kind: 'preCandidate';
-  /** Start of the first of several rounds; an answer may belong to any of them. */
+  /** When the first of the consecutive pre-vote rounds began. A reply may belong to any of these rounds. */
   readonly since: Millis;
   readonly votes: Map<MemberId, boolean>;
   asked: boolean;
   /**
-   * Last position of each voter that refused this node only for its log; null if it has compacted what this node lacks.
+   * The last log position of each voter that refused the pre-vote only because this node's log is older. The value is
+   * null if that voter has compacted the entries that this node lacks.
    */
   readonly ahead: Map<MemberId, Position | null>;
   catchUp: CatchUp | null;
 }
 
-/** Fetching entries that one of those voters has and this node lacks (catch-up.ts). */
+/** State of a pre-candidate that fetches missing entries from a voter with a newer log (catch-up.ts). */
 export interface CatchUp {
   readonly from: MemberId;
-  /** Last position of that voter when it refused this node. */
+  /** The end of the voter's log when the voter refused the pre-vote. Fetching stops once this node has reached it. */
   readonly goal: Position;
-  /** The entries after this position were asked for last; other answers are ignored. */
+  /** The `after` position of the newest pull request. Replies to other requests are ignored. */
   asked: Position;
   /**
-   * Entries received so far that do not reach beyond this log yet. They follow a position that both logs contain and
-   * end at `asked`.
+   * Received entries that are buffered because they do not reach beyond this node's log yet. They follow a position
+   * that both logs contain, and end at `asked`.
    */
   pulled: readonly Entry[];
 }
 
-/** A question for entries whose answer is read from storage. */
+/** A pull request from a pre-candidate, waiting while its entries are read from storage. */
 export interface ServedPull {
   readonly to: MemberId;
   readonly asked: Position;
   readonly prev: Position;
-  /** Null until the range is ordered. */
+  /** The id of the storage read; null until the read is requested. */
   fetch: number | null;
 }
 
@@ -139,16 +140,16 @@ export interface Candidate {
   readonly kind: 'candidate';
   readonly reason: 'election' | 'transfer';
   /**
-   * Empty until this node's own vote is durable. Only then the others are asked: a crash before that would make it
-   * forget the vote, and it could lead the same term twice.
+   * The votes received. Empty until this node's own vote is durable, because only then are the peers asked: after a
+   * crash before that, the node would forget its vote and could lead the same term twice.
    */
   readonly votes: Map<MemberId, boolean>;
   asked: boolean;
   /** When this node's own vote became durable, and vote requests could leave. */
   standsSince: Millis;
   /**
-   * How long the pre-vote took, up to an election timeout. Votes take as long, so the election timeout is extended by
-   * it.
+   * How long the pre-vote took, capped at an election timeout. The candidate's election timeout is extended by this
+   * time, because the votes will take about as long.
    */
   readonly askedForMs: Millis;
   /** Peers that granted the pre-vote; empty after a leadership transfer. */
@@ -159,7 +160,7 @@ export interface Leader {
   readonly kind: 'leader';
   /** Index of this term's first entry. Entries below it are never committed by counting copies (Raft §5.4.2). */
   readonly noopIndex: LogIndex;
-  /** All members except this node, and members that leave until their removal is committed (reconfigure.ts). */
+  /** Replication state of every other member, including removed members until their removal is committed. */
   readonly peers: Map<MemberId, Progress>;
   readonly reads: ReadBarriers;
   readonly backlog: Backlog;
@@ -169,17 +170,18 @@ export interface Leader {
    */
   quorumDeadline: Millis;
   /**
-   * The highest index that a quorum holds, whatever its term, and when it last increased. A large entry that is still
-   * arriving and peers that catch up count as progress, too.
+   * The highest index that is durable on a quorum, whatever its term. `progressAt` is when replication last made
+   * progress: this index grew, or a part of a large entry reached a peer.
    */
   quorumMatch: LogIndex;
   progressAt: Millis;
-  /** This leader makes no progress. It has tried to hand over, and steps down if that fails. */
+  /** True once this leader, stuck or removed, has tried a leadership transfer. It steps down if the transfer fails. */
   abdicating: boolean;
 }
 
 /**
- * A leadership transfer. It outlives the role of this node, because it succeeds only when the target is seen to lead.
+ * A leadership transfer in progress. It is kept after this node steps down, because the transfer succeeds only when the
+ * target is seen to lead.
  */
 export interface Handover {
   readonly to: MemberId;
@@ -190,8 +192,8 @@ export interface Handover {
 
 export interface Fetches {
   lastId: number;
-  /** The number of the range that was ordered for the state machine; null when there is none. */
+  /** The id of the pending storage read of entries to apply; null if there is none. */
   applyFetch: number | null;
-  /** The answer, until the next drain. */
+  /** Entries that storage has read for applying. The next drain returns them. */
   applyEntries: readonly Entry[];
 }

@@ -7,7 +7,8 @@ import type { Millis } from '../contract/types.ts';
  * fingerprints, logs and options answer any further inputs in the same way, as long as no disk loses data. Times are
  * relative to `now`, and times so old that nothing depends on them any more are equal.
  *
- * It is taken between a drain and the next step, when outbox and unwritten entries are empty. So they are left out.
+ * The outbox and unwritten entries are left out: they are empty between a drain and the next step, which is when a
+ * fingerprint is taken.
  */
 export function fingerprintOf(core: Core, now: Millis): string {
   const age = agesAt(core, now);
@@ -45,7 +46,7 @@ function agesAt(core: Core, now: Millis): Age {
 function insideOf(role: RoleState, age: Age): unknown {
   switch (role.kind) {
     case 'follower':
-      // The commit index that the leader reported decides nothing, so it is left out.
+      // `leaderCommitted` is masked, because it affects no decision of the core.
       return {
         ...role,
         leaderCommitted: 0,
@@ -90,7 +91,7 @@ function sorted(map: ReadonlyMap<string, unknown>): unknown {
   return [...map].toSorted(([left], [right]) => (left < right ? -1 : 1));
 }
 
-/** Only peers that granted the pre-vote and have not answered yet still matter. */
+/** Returns the peers that granted the pre-vote and have not answered the vote request yet, sorted. */
 function silent({ willing, votes }: Candidate): unknown {
   return willing.filter((id) => !votes.has(id)).toSorted();
 }

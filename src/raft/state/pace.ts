@@ -2,19 +2,20 @@ import type { RaftOptions } from '../contract/io.ts';
 import type { Millis } from '../contract/types.ts';
 
 /**
- * How fast a measured delay is forgotten: 1 s within 10 s. So a disk that was slow once does not delay elections later
- * on.
+ * Decay of the measured disk delay, in milliseconds per millisecond: a delay of 1 s is forgotten within 10 s. So a disk
+ * that was slow once does not delay later elections.
  */
 const FORGOTTEN_PER_MS = 0.1;
 
 /**
- * Measures how long this node needs to make a vote or an acknowledgement durable, and delays elections accordingly. The
- * measure is a slowly falling maximum of two times: from handing out a write until its completion was reported, which
- * includes a slow event loop, and how long an election of this node waited for voters that had granted the pre-vote.
+ * Measures how long votes take to become durable, so that election timeouts can be extended. The measure is a slowly
+ * decaying maximum of two durations. One is the time from issuing a write until its completion is reported, which
+ * includes event-loop lag. The other is how long this candidate waited in vain for voters that had granted the
+ * pre-vote.
  *
- * An election needs one sync of the candidate and then one of the voters. If that takes longer than the election
- * timeouts of two nodes lie apart, each stands before the other has won, again and again. So P, the measured time
- * beyond a heartbeat, extends the timeouts within an election:
+ * An election needs one sync on the candidate and then one on the voters. If that takes longer than the gap between two
+ * nodes' election timeouts, each node stands before the other has won, again and again. So P, the measured time minus a
+ * heartbeat interval, extends the timeouts during an election:
  *
  *   syncs up to a heartbeat      P = 0                 [min, max)             nothing changes
  *   syncs of 450 ms, defaults    P = 400 ms            [1,100, 2,200) ms
@@ -36,7 +37,9 @@ export class Pace {
     this.#slowestMsMax = heartbeatMs + electionTimeoutMaxMs;
   }
 
-  /** Returns P in whole milliseconds. */
+  /**
+   * Returns by how many whole milliseconds the measured delay exceeds a heartbeat interval (P in the class comment).
+   */
   slownessMs(now: Millis): Millis {
     return Math.max(0, Math.floor(this.#slowestAt(now) - this.#unnoticedMs));
   }

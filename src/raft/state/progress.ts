@@ -31,37 +31,38 @@ export class Progress {
   #hasForgotten = false;
   #next: LogIndex;
   #window: Window;
-  /** In probe: the append was sent and is not answered yet. */
+  /** In the probe state: true once the probing append was sent. */
   #probed = false;
-  /** In probe: the last index in that append. */
+  /** In the probe state: the index of the last entry in the probing append. */
   #probedThrough: LogIndex = 0;
 
-  /** When the newest append that it answered was sent, by this node's clock. */
+  /** Send time, by the leader's clock, of the newest append that the peer has answered. */
   answeredAt: Millis = -Infinity;
   /** The shortest time between an append and its answer in this term. */
   roundTripMs: Millis = Infinity;
   /**
-   * When the peer was last known to be alive: it answered an append that was sent then, or acknowledged some of several
-   * that are on their way, or a part of a large message arrived.
+   * When the peer was last known to be alive. Signs of life are a reply to an append, an acknowledgement of new entries
+   * while more are in flight, and a partly transferred large message.
    */
   contactAt: Millis;
-  /** When `match` last increased. A peer that lacks these entries in answer to a later append has lost them. */
+  /** When `match` last increased. If the peer rejects matched entries in an append sent later, it has lost them. */
   matchedAt: Millis = -Infinity;
-  /** When the last append was sent to it. */
+  /** When the leader last sent this peer an append or a snapshot offer. */
   sentAt: Millis = -Infinity;
-  /** The newest read barrier that it has confirmed, and the newest that was sent to it. */
+  /** The newest read barrier that the peer has confirmed, and the newest barrier that was sent to the peer. */
   readSeq: ReadSeq = 0;
   readSeqSent: ReadSeq = 0;
-  /** The newest commit index that was sent to it; 0 if the message may have been lost. */
+  /** The newest commit index that was sent to the peer; 0 if that message may have been lost. */
   commitSent: LogIndex = 0;
-  /** Clients of this peer wait for entries up to here, so it is told at once when they are committed. */
+  /** Clients of this peer wait for entries up to this index, so the leader reports their commit without delay. */
   awaits: LogIndex = 0;
-  /** The range that was ordered from storage for this peer, and its entries until the next drain. */
+  /** The id of the pending storage read for this peer. `fetched` holds the result until the next drain. */
   fetch: number | null = null;
   fetched: readonly Entry[] | null = null;
 
   /**
-   * A new peer counts as heard, so that it has an election timeout to answer before CheckQuorum counts it as silent.
+   * A new peer counts as heard at `now`, so that it has an election timeout to answer before CheckQuorum counts it as
+   * silent.
    */
   constructor(id: MemberId, next: LogIndex, limits: WindowLimits, now: Millis) {
     this.id = id;
@@ -75,12 +76,12 @@ export class Progress {
     return this.#state;
   }
 
-  /** The peer's log is durable and equal to this one up to here. */
+  /** The index up to which the peer's log is durable and equal to the leader's log. */
   get match(): LogIndex {
     return this.#match;
   }
 
-  /** The highest value that `match` had. Entries that were committed with its help stay committed. */
+  /** The highest value that `match` ever had. It is kept when the peer loses data, to check earlier commits. */
   get matchEver(): LogIndex {
     return this.#matchEver;
   }
@@ -95,9 +96,7 @@ export class Progress {
     return this.#next;
   }
 
-  /**
-   * The earliest time at which its newest answer can have arrived: no answer is faster than the shortest round trip.
-   */
+  /** The earliest time at which the peer's newest reply can have arrived: send time plus the shortest round trip. */
   get heardAt(): Millis {
     return this.answeredAt === -Infinity ? -Infinity : this.answeredAt + this.roundTripMs;
   }
@@ -106,7 +105,7 @@ export class Progress {
     return this.#window.messages;
   }
 
-  /** State for fingerprint.ts, without times and storage orders. */
+  /** Returns this peer's state for fingerprint.ts, without times and pending storage reads. */
   inside(): unknown {
     const { id, match, next, state, readSeq, readSeqSent, commitSent, awaits } = this;
     const probe = [this.#probed, this.#probedThrough, this.#hasForgotten];
@@ -144,22 +143,24 @@ export class Progress {
     this.fetched = null;
   }
 
-  /** The peer's disk has lost what it acknowledged. Its answers no longer count; it will return as another member. */
+  /**
+   * Marks the peer as having lost acknowledged entries. Its replies no longer count; it must rejoin as a new member.
+   */
   forget(): void {
     this.#hasForgotten = true;
     this.#match = 0;
   }
 
   /**
-   * Whether a rejection is out of date: it denies entries that are known to match, or answers an append that was sent
-   * before the last probe began. In probe, only the answer to the probe itself counts.
+   * Whether a rejection is out of date: it rejects entries that are known to match, or answers an append that was sent
+   * before the last probe began. In the probe state, only the reply to the probe itself is current.
    */
   isStaleRejection(prevIndex: LogIndex): boolean {
     if (this.#state === 'probe') return prevIndex !== this.#next - 1;
     return prevIndex <= this.#match || prevIndex >= this.#next;
   }
 
-  /** Searches again for the last equal position, from `next` down. Never below `match`. */
+  /** Enters the probe state: searches backwards from `next`, but not below `match`, for where the logs match. */
   probe(next: LogIndex): void {
     this.#state = 'probe';
     this.#next = Math.max(next, this.#match + 1);

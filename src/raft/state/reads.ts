@@ -16,9 +16,9 @@ export interface ReadableRef {
 /**
  * Reads that wait until a quorum confirms the leader (ReadIndex, thesis §6.4).
  *
- * A barrier is a number that this leader increases, one for all reads of a turn. It is never an identifier chosen by a
- * client: a late answer to an earlier round could then confirm a read that is asked again (as in etcd, issue 20418).
- * Barriers end with the term.
+ * A barrier is a sequence number that this leader increases, once for all reads of a turn. It is never an id chosen by
+ * a client: a late reply to an earlier round could then confirm a retried read (as in etcd, issue 20418). Barrier
+ * numbers start again in each term.
  */
 export class ReadBarriers {
   readonly #barriers: Barrier[] = [];
@@ -34,8 +34,8 @@ export class ReadBarriers {
   }
 
   /**
-   * Returns since when peers have been asked without enough answers: `now` if they are being asked now, Infinity if no
-   * read waits.
+   * Returns when the oldest pending barrier was first sent: `now` if it is not sent yet, Infinity if no read is
+   * pending.
    */
   pendingSince(now: Millis): Millis {
     const oldest = this.#barriers[0];
@@ -47,7 +47,7 @@ export class ReadBarriers {
     return this.#barriers.at(-1)?.askedAt === null;
   }
 
-  /** Adds a read. `index`: the commit index when it arrived, and at least that of this term's no-op. */
+  /** Adds a read. `index` is the commit index when the read arrived, and at least the index of this term's no-op. */
   add(ref: Ref, index: LogIndex): void {
     const newest = this.#barriers[this.#barriers.length - 1];
     if (newest?.askedAt === null) {
@@ -60,8 +60,8 @@ export class ReadBarriers {
   }
 
   /**
-   * Marks the newest barrier as sent. Reads that arrive later need another one, since its answers say nothing about
-   * them.
+   * Marks the newest barrier as sent. Later reads need a new barrier, because only a confirmation that was requested
+   * after a read began proves that this node still led at that time.
    */
   seal(now: Millis): void {
     const newest = this.#barriers.at(-1);

@@ -1,16 +1,16 @@
 import type { RaftOptions } from '../contract/io.ts';
 import type { Millis } from '../contract/types.ts';
 
-/** Silences shorter than this many heartbeats are normal: a leader sends one each heartbeat. */
+/** Silences shorter than this many heartbeat intervals are normal and are not counted. */
 const NOTICED_HEARTBEATS = 3;
 /** Highest factor for election timeouts. */
 const PATIENCE_MAX = 3;
 const REMEMBERED_MS = 10_000;
 
 /**
- * Counts silences that were harmless: the leader, or a quorum of followers, was silent for a while and was alive and in
- * the same role all the time. Networks that lose packets cause them, since TCP waits 200 ms before it repeats one, then
- * 400, then 800; so do overloaded machines. The more there were lately, the longer silence is tolerated:
+ * Counts harmless silences: periods in which the leader, or a quorum of followers, was not heard but turned out to be
+ * alive and in the same role. Overloaded machines cause them, and so does packet loss, because TCP waits 200 ms before
+ * it retransmits, then 400, then 800. The more such silences occurred recently, the longer the timeouts:
  *
  *   in the last 10 s    a known leader, or a quorum, may be silent for    by default
  *   0 or 1              an election timeout                                300 to 600 ms
@@ -23,7 +23,7 @@ const REMEMBERED_MS = 10_000;
 export class Silences {
   readonly #noticedMs: Millis;
   readonly #doubtedMs: Millis;
-  /** When they ended, in order; only the newest that matter. */
+  /** End times of the most recent harmless silences, oldest first; at most `PATIENCE_MAX`. */
   #ends: readonly Millis[] = [];
 
   constructor({
@@ -38,13 +38,15 @@ export class Silences {
     return lastedMs >= this.#noticedMs;
   }
 
-  /** The leader, or a quorum of this leader's followers, was heard again after `lastedMs`, in the same term. */
+  /**
+   * Records that the leader, or a quorum of followers, was heard again in the same term after `lastedMs` of silence.
+   */
   ended(lastedMs: Millis, now: Millis): void {
     if (!this.isNoticed(lastedMs) || lastedMs > this.#doubtedMs) return;
     this.#ends = [...this.#ends, now].slice(-PATIENCE_MAX);
   }
 
-  /** For fingerprint.ts: how long ago they ended. */
+  /** Returns, for fingerprint.ts, how many milliseconds ago each remembered silence ended. */
   inside(now: Millis): readonly Millis[] {
     return this.#ends.map((at) => now - at).filter((ago) => ago < REMEMBERED_MS);
   }

@@ -25,7 +25,7 @@ export class Window {
     return this.#bytes;
   }
 
-  /** For fingerprint.ts. */
+  /** Returns the unacknowledged appends, for fingerprint.ts. */
   inside(): unknown {
     return this.#flights;
   }
