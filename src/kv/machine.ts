@@ -37,14 +37,14 @@ import { answerTxn, TXN_PAGE } from './operations/txn.ts';
 import { allOf, type Steps } from './entry/unfinished.ts';
 import type { ValueStatus } from './rows/value-blocks.ts';
 
-/** No entry has this term. */
+/** The default for `term` in `apply`. No real entry has term 0, so expiry operations then do nothing. */
 const NO_TERM = 0;
-/** Values to examine for each freed event, so that both take the same time. */
+/** How many values `cleanUp` examines for packing per event that it may free, so that both jobs take equally long. */
 const LOOKS_PER_EVENT = 10;
 
 /**
- * Session limits other than the default are for tests, since all nodes must have the same. `memory` may differ between
- * nodes: no answer or digest depends on it.
+ * Creates an empty state machine. Only tests should override `sessionLimits`, because all nodes must use the same
+ * limits. `memory` may differ between nodes: no reply or digest depends on it.
  */
 export function createStateMachine(
   sessionLimits: SessionLimits = SESSION_LIMITS,

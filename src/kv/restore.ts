@@ -2,8 +2,8 @@
  * Builds a state from the rows of a snapshot (state-row.ts). History is replayed by the same code that made it, so
  * versions, deleted keys and digests come out the same.
  *
- * `RevisionTimes` is not part of the rows. A leader that began with a snapshot does not know how old its history is,
- * and keeps it for up to an hour too long.
+ * Snapshots do not contain `RevisionTimes`. So a leader that started from a snapshot does not know how old its history
+ * is, and may keep it for up to one retention period too long.
  */
 import { invariant, unreachable } from './contract/assert.ts';
 import { ALL_IN_MEMORY, type StateMemory } from './rows/cold-blocks.ts';
@@ -22,15 +22,15 @@ export class StateRestorer {
   #scalars: ScalarsRow | null = null;
   /** The revision of the last replayed change. */
   #revision: Revision = EMPTY_STORE;
-  /** Leases that existed when something was put and have ended since. They exist again during the replay. */
+  /** Leases that replayed records refer to but that have ended since. They are recreated until `finish` is called. */
   readonly #endedLeases = new Set<bigint>();
 
-  /** `sessionLimits`: those of the captured state. */
+  /** `sessionLimits` must be the limits of the state machine from which the snapshot was taken. */
   constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: StateMemory = ALL_IN_MEMORY) {
     this.#state = new State(sessionLimits, memory);
   }
 
-  /** Throws if the rows contradict each other. */
+  /** Adds the next row of the snapshot. Throws if the row contradicts earlier rows. */
   add(row: StateRow): void {
     const { leases, fences, records } = this.#state.tables;
     switch (row.type) {
@@ -91,17 +91,18 @@ export class StateRestorer {
     this.#endedLeases.add(id);
   }
 
-  /** Call this instead of `finish` to give up. */
+  /** Aborts the restore and frees the values stored on disk. Call this instead of `finish`. */
   abandon(): void {
     this.#state.values.close();
   }
 
-  /** Call this after the last row. */
+  /** Returns the restored state machine. Call this after the last row. */
   finish(): StateMachine {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;
     invariant(scalars !== null, 'a state has scalars');
-    // If history begins at the present or later, there need not have been any change. A restored cluster begins so.
+    // The replayed changes must end at the snapshot's revision, unless the snapshot has no history at all. That is
+    // valid if the floor is at or above the current revision, as in a cluster that was restored from a backup.
     const isWithoutPast = this.#revision === EMPTY_STORE && scalars.floor >= scalars.revision;
     invariant(isWithoutPast || scalars.revision === this.#revision, 'history goes on to the present');
     for (const id of this.#endedLeases) leases.remove(id);

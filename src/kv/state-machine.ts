@@ -36,21 +36,21 @@ export interface StateMachine {
   readonly keyCount: number;
   readonly leaseCount: number;
   readonly sessionCount: number;
-  /** How full the shared tables are. Examines all callers. */
+  /** How full the tables of sessions, leases and fences are. Takes time proportional to the number of callers. */
   readonly tableUses: TableUses;
 
   /**
-   * Applies the requests of one entry in order and returns their replies. `index` must be `appliedIndex + 1`. `term`:
-   * that of the entry; without it, operations that only a leader may propose do nothing.
+   * Applies the requests of one entry in order and returns their replies. `index` must be `appliedIndex + 1`. `term` is
+   * the entry's term; if it is omitted, `leaseExpire` and `sessionExpire` do nothing.
    */
   apply(index: number, clusterTimeMs: number, requests: readonly Request[], term?: number): Reply[];
 
   /**
-   * Like `apply`, but an entry that takes long is only begun. Missing replies arrive while `advance` continues it, and
-   * can be taken out one by one.
+   * Like `apply`, but only starts an entry that takes long. The remaining replies are pushed to the returned array as
+   * `advance` continues the entry.
    *
-   * `isAwaited`: called when a request begins. If nobody waits for its reply, values in the reply have the right length
-   * and no content.
+   * `isAwaited` is called when a request begins and tells whether a client waits for its reply. If not, the values in
+   * the reply may be blanks of the right length.
    */
   begin(
     index: number,
@@ -61,9 +61,9 @@ export interface StateMachine {
   ): Reply[];
 
   /**
-   * Whether a part of the last entry is still to be executed, by `advance`. Every other call executes all of it first,
-   * however long that takes. Replies that were returned are final. The numbers above show the progress; a transaction
-   * may still fail and take its revision back.
+   * Whether the last entry is only partly executed, so that `advance` must continue it. Calls that read the tables
+   * finish the entry first, however long that takes. Replies that were already returned are final. `revision` and the
+   * counts show intermediate values: a transaction may still fail and give its revision back.
    */
   readonly isUnfinished: boolean;
 
@@ -71,18 +71,21 @@ export interface StateMachine {
   advance(stepsMax: number): number;
 
   /**
-   * Returns roughly how many keys the operation would delete, compare or scan now, and 0 if it has no range and no
-   * lease. For a transaction, that of the larger branch. Does not finish the last entry first.
+   * Estimates how many keys the operation would delete, compare or scan now; 0 if it involves no range and no lease.
+   * For a transaction, counts the larger branch. Does not finish a partly executed entry first.
    */
   keysOf(operation: Operation): number;
 
-  /** Returns the caller that a lease was granted to, or null if there is no such lease. Does not finish the last entry first. */
+  /**
+   * Returns the caller that a lease was granted to, or null if there is no such lease. Does not finish a partly
+   * executed entry first.
+   */
   leaseOwner(id: bigint): Caller | null;
 
   /**
    * Returns leases whose deadline has passed. The leader proposes `leaseExpire` for them and asks again when that is
-   * applied. Up to `max` keys and leases together, at least one, so that no entry takes long. `clusterTimeMs` may be
-   * ahead of what is applied.
+   * applied. `max` limits the number of leases plus their keys, so that the expiry entry is quick, but at least one due
+   * lease is returned. `clusterTimeMs` may be ahead of the applied cluster time.
    */
   leasesDue(clusterTimeMs: number, max: number): bigint[];
 
@@ -106,24 +109,25 @@ export interface StateMachine {
   ask(query: Query, limits: PageLimits): Steps<QueryResult>;
   ask(query: AnyQuery, limits: PageLimits): Steps<AnyQueryResult>;
 
-  /** From which the leader decides what to compact. */
+  /** The facts about history from which the leader decides what to compact (`compactionDue`). */
   readonly history: HistoryInfo;
 
   /** Changes for watches. */
   readonly changes: ChangeLog;
 
   /**
-   * Frees at most `eventsMax` events that nobody may read any more, some 0.1 µs each, and returns their number. Also
-   * moves values out of mostly empty blocks, for about as long. Call it when there is time; no answer or digest depends
-   * on it. `before`: changes from there on are still needed.
+   * Frees at most `eventsMax` compacted history events, at about 0.1 µs each, and returns their number. Also spends
+   * about as long moving values out of mostly empty blocks. Call it when the node is idle; no reply or digest depends
+   * on it. Changes from position `before` on are kept, because the caller still needs them.
    */
   cleanUp(eventsMax: number, before?: ChangePlace): number;
 
-  /** How many values are in memory. Differs between nodes. */
+  /** How many bytes of values are in memory and on disk, and how often each was read. Differs between nodes. */
   readonly values: ValueStatus;
 
   /**
-   * Returns 32 lower-case hex digits. Equal on two nodes exactly if their states are equal, except for hash collisions.
+   * Returns the hash of the replicated state as 32 lower-case hex digits. Two nodes have equal digests exactly if their
+   * states are equal, except for hash collisions.
    */
   digest(): string;
 
@@ -131,12 +135,12 @@ export interface StateMachine {
   capture(): StateCapture;
 
   /**
-   * Makes this the state of a restored cluster (new-cluster.ts). Never call it in a running node. Throws if there are
-   * no higher revisions or log places left.
+   * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
+   * running node. Throws if the revision or the log index would overflow.
    */
   beginNewCluster(): void;
 
-  /** Frees everything outside of memory. Not used afterwards. */
+  /** Frees the values stored on disk. The state machine must not be used afterwards. */
   close(): void;
 }
 

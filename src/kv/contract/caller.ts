@@ -1,6 +1,6 @@
 /**
- * The sender of a request. The text is the same on every node and is compared as it is. The prefix keeps a token named
- * n1 apart from the certificate of node n1.
+ * The identity of the client that sent a request. The string is the same on every node and is compared exactly. The
+ * prefix keeps a token named n1 apart from the certificate of node n1.
  *
  *   cert:app            the name of the client certificate
  *   token:ci            the name of the access token
@@ -10,12 +10,12 @@
  */
 export type ClientCaller = `cert:${string}` | `token:${string}` | `address:${string}`;
 
-/** `node` is a node itself, for example when the leader ends a lease. */
+/** A client, or `node` for a request that a node makes itself, for example when the leader expires a lease. */
 export type Caller = ClientCaller | 'node';
 
 /**
- * How many callers a caller counts as wherever callers get equal shares. Many clients may have one name, for example a
- * fleet with one token. Callers that are not listed count as one.
+ * The weight of each caller wherever a resource is shared equally among callers: a caller of weight n gets n shares.
+ * This helps when many clients have one identity, such as a fleet with one token. Unlisted callers have weight 1.
  */
 export type CallerWeights = ReadonlyMap<Caller, number>;
 
@@ -24,8 +24,8 @@ export function weightOf(weights: CallerWeights | undefined, caller: Caller): nu
 }
 
 /**
- * Whether a caller may use what another one has created. The address of a client may change while it runs, so all
- * addresses count as the same owner. What belongs to one is protected by an id that nobody can guess. A node may act
+ * Whether `caller` may use something that `owner` created. A client's address may change while it runs, so all callers
+ * that are identified by address count as one owner; only an unguessable id protects what they create. A node may act
  * for every caller.
  */
 export function isSameOwner(caller: Caller, owner: Caller): boolean {

@@ -38,7 +38,7 @@ export type Condition =
   | { readonly type: 'revision'; readonly modRevision: Revision }
   | { readonly type: 'version'; readonly version: number };
 
-/** With a fence, the write takes effect only while its token is that of the holder. */
+/** An optional fence: the write then takes effect only while the fence's token is the current lock holder's token. */
 interface Fenced {
   readonly fence?: Fence;
 }
@@ -51,13 +51,13 @@ export interface PutOperation extends Fenced {
    * since the key is always new.
    */
   readonly ticket?: true;
-  /** `keep` for the present one. The key must exist. */
+  /** The new value, or `keep` to leave the current value unchanged. With `keep` the key must exist. */
   readonly value: Bytes | 'keep';
   readonly conditions: readonly Condition[];
   readonly returnPrevious: boolean;
   /**
-   * The lease of the key after the put, or `keep` for its present one. Without it, the key belongs to no lease, as in
-   * etcd.
+   * The lease to attach the key to, or `keep` to leave its current lease. If omitted, the key is detached from any
+   * lease, as in etcd.
    */
   readonly lease?: bigint | 'keep';
 }
@@ -65,7 +65,7 @@ export interface PutOperation extends Fenced {
 export interface DeleteOperation extends Fenced {
   readonly type: 'delete';
   readonly target: KeyRange;
-  /** Only for a single key. On a range, conditions are refused before they enter the log. */
+  /** Allowed only if `target` is a single key. A range delete with conditions is refused before it enters the log. */
   readonly conditions: readonly Condition[];
   readonly returnPrevious: boolean;
 }
@@ -74,14 +74,14 @@ export interface DeleteOperation extends Fenced {
 export interface IncrementOperation extends Fenced {
   readonly type: 'increment';
   readonly key: Bytes;
-  /** A signed 64-bit number. */
+  /** The amount to add, a signed 64-bit integer. */
   readonly by: bigint;
 }
 
 /**
- * Ends the history below `revision`, which is then the oldest that can be read. Takes no revision itself. Refused at or
- * below the present floor, as in etcd, and above the next revision, with which all history ends and only the present
- * can be read.
+ * Discards the history below `revision`, which becomes the oldest readable revision (the floor). Creates no revision
+ * itself. Refused if `revision` is at or below the current floor, as in etcd, or above the next revision. Compacting to
+ * the next revision discards all history, so that only the current state can be read.
  */
 export interface CompactOperation {
   readonly type: 'compact';
@@ -95,7 +95,7 @@ export interface CompactOperation {
  */
 export interface Txn<Step> {
   readonly type: 'txn';
-  /** All must hold for `do`; otherwise `otherwise` is executed. */
+  /** The comparisons. If all of them hold, the steps in `do` are executed; otherwise the steps in `otherwise`. */
   readonly when: readonly Compare[];
   readonly do: readonly Step[];
   readonly otherwise: readonly Step[];
@@ -123,7 +123,9 @@ export type Operand =
   | { readonly type: 'version' | 'createRevision' | 'modRevision'; readonly number: number }
   | { readonly type: 'lease'; readonly lease: bigint };
 
-/** The reply to an applied operation. `revision` is that of the change, or the present one if nothing changed. */
+/**
+ * The reply to an applied operation. `revision` is the revision of the change, or the current one if nothing changed.
+ */
 export type Reply =
   | WriteReply
   | TxnReply
@@ -137,7 +139,7 @@ export type Reply =
 
 export interface ResolveReply {
   readonly type: 'resolve';
-  /** The present one. */
+  /** The store's current revision. */
   readonly revision: Revision;
   readonly resolution: Resolution;
 }
@@ -159,7 +161,7 @@ export interface TxnReply {
   readonly revision: Revision;
   /** Whether the comparisons held. */
   readonly succeeded: boolean;
-  /** One for each executed step. */
+  /** One result for each executed step. */
   readonly results: readonly StepResult[];
 }
 
@@ -171,26 +173,26 @@ export interface FailureReply {
   readonly failure: Failure;
 }
 
-/** Why an operation had no effect, or a read is not possible. The same on every node. */
+/** Why an operation had no effect, or why a read is not possible. Every node computes the same failure. */
 export type Failure =
   | StepFailure
   | SessionFailure
   | { readonly code: 'LEASE_EXISTS'; readonly lease: bigint }
   | QuotaFailure
-  /** A step of a transaction failed, so none took effect. `at` is its place: `do[1].otherwise[0]`. */
+  /** A step of a transaction failed, so no step took effect. `at` is the step's path, such as `do[1].otherwise[0]`. */
   | { readonly code: 'TXN_FAILED'; readonly at: string; readonly cause: StepFailure };
 
-/** The caller has as many rows of a table as it may (caller-shares.ts). */
+/** The caller has reached its quota of sessions, leases or fences (caller-shares.ts). */
 export type QuotaFailure = TooMany<'TOO_MANY_SESSIONS' | 'TOO_MANY_LEASES' | 'TOO_MANY_FENCES'>;
 
 type TooMany<Code extends string> = Code extends string
   ? {
       readonly code: Code;
       readonly caller: Caller;
-      /** The rows of the caller. */
+      /** How many rows of the table the caller has. */
       readonly own: number;
       readonly free: number;
-      /** The size of the table. */
+      /** The maximum number of rows in the table, for all callers together. */
       readonly limit: number;
     }
   : never;
@@ -198,7 +200,7 @@ type TooMany<Code extends string> = Code extends string
 export type StepFailure =
   /** A condition did not hold. `current` is the present record. */
   | { readonly code: 'CONFLICT'; readonly current: KvRecord | null }
-  /** The write needs a fence that holds. `current` is the token of the holder; null if there is none. */
+  /** The write's fencing token is missing or stale. `current` is the lock holder's token; null without a holder. */
   | { readonly code: 'FENCED'; readonly current: Revision | null }
   | { readonly code: 'NOT_A_COUNTER' }
   | { readonly code: 'COUNTER_OVERFLOW'; readonly value: bigint }
@@ -206,7 +208,7 @@ export type StepFailure =
   | { readonly code: 'COMPACTED'; readonly floor: Revision }
   /** The revision does not exist yet. `revision` is the present one. */
   | { readonly code: 'FUTURE_REVISION'; readonly revision: Revision }
-  /** There is no such lease, so no key can belong to it. */
+  /** The lease does not exist. */
   | { readonly code: 'LEASE_NOT_FOUND'; readonly lease: bigint }
   /** A step changes a key that an earlier step has changed. */
   | { readonly code: 'DUPLICATE_KEY' }
@@ -223,7 +225,7 @@ export type FactResult = LeaseResult | FenceResult | SessionResult;
 
 export type Read = GetQuery | ScanQuery | PastQuery;
 
-/** Reads several keys at one moment. The answer has one place for each, in the order asked. */
+/** Reads several keys at one revision. The result has a record or null for each key, in the order of `keys`. */
 export interface GetQuery {
   readonly type: 'get';
   readonly keys: readonly Bytes[];
@@ -232,7 +234,7 @@ export interface GetQuery {
 export interface ScanQuery {
   readonly type: 'scan';
   readonly range: KeyRange;
-  /** 0 for as many as a page holds. */
+  /** Maximum number of records to return; 0 for as many as a page holds. */
   readonly limit: number;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
@@ -241,18 +243,18 @@ export interface ScanQuery {
 }
 
 /**
- * Reads at an earlier revision; 0 for the present. If all pages after the first ask for the revision of the first, they
- * show one moment.
+ * Reads at an earlier revision; 0 for the current revision. A paginated scan sees one consistent state if every later
+ * page asks for the revision of the first page.
  */
 export interface PastQuery {
   readonly type: 'past';
   readonly revision: Revision;
   readonly read: GetQuery | ScanQuery;
-  /** Records outside of these bounds count as absent. */
+  /** Records whose revisions are outside of the filter's bounds count as absent. */
   readonly filter?: RevisionFilter | undefined;
 }
 
-/** Bounds for the revisions of a record, included; 0 for no bound. */
+/** Inclusive bounds for the revisions of a record; 0 for no bound. */
 export interface RevisionFilter {
   readonly minModRevision: Revision;
   readonly maxModRevision: Revision;
@@ -271,7 +273,7 @@ export interface GetResult {
 export interface ScanResult {
   readonly type: 'scan';
   readonly records: readonly KvRecord[];
-  /** With `countOnly` the number of keys in the range, otherwise that of the records in this page. */
+  /** With `countOnly`, the number of keys in the range; otherwise the number of records in this page. */
   readonly count: number;
   /** True if the range continues after (reverse: before) the last key of this page. */
   readonly more: boolean;

@@ -3,7 +3,7 @@ export type Bytes = Uint8Array;
 /** Increases by one with each committed operation that changes something. An empty store has revision 1. */
 export type Revision = number;
 
-/** `version` counts the puts since the key was created. `lease` is 0n without one. */
+/** A key with its value and metadata. `version` counts the puts since creation; `lease` is 0n without a lease. */
 export interface KvRecord {
   readonly key: Bytes;
   readonly value: Bytes;

@@ -3,16 +3,16 @@ import type { Operation } from './operation.ts';
 
 /** A committed request from the log. */
 export interface Request {
-  /** 0n if it belongs to no session. */
+  /** The id of the request's session; 0n for a request without a session. */
   readonly session: bigint;
-  /** From 1 within a session. Sequences may arrive in any order. */
+  /** The request's number within its session, from 1. Requests may arrive in any order. */
   readonly sequence: number;
-  /** The client has all replies of its session up to this sequence, which is below its own; 0 for none. */
+  /** The client has received all replies of its session up to this sequence, which is below `sequence`; 0 for none. */
   readonly acknowledgedThrough: number;
   readonly caller: Caller;
-  /** Leases and sessions of other callers do not exist for this request. @default false */
+  /** If true, this request treats the leases and sessions of other callers as nonexistent. @default false */
   readonly isConfined?: boolean;
-  /** How many callers it counts as (CallerWeights). @default 1 */
+  /** The caller's weight for quotas: how many shares it gets (`CallerWeights`). @default 1 */
   readonly weight?: number;
   readonly operation: Operation;
 }

@@ -3,8 +3,8 @@
  * operations on sessions themselves never belong to a session. They may be repeated, except that opening twice makes
  * two sessions; the unused one expires.
  *
- * A session belongs to the caller that opened it. Callers without a certificate or token are not distinguished
- * (caller.ts). So each client chooses a secret, which is part of the id, and lists do not show the id:
+ * A session belongs to the caller that opened it, but callers without a certificate or token all count as one owner
+ * (caller.ts). So each client chooses a secret that is mixed into the session's id, and lists show only the number:
  *
  *   number   the place in the log where it was opened    `sessionList` shows it, and its caller can close it by that
  *   id       number XOR secret                           for everything else
@@ -19,38 +19,44 @@ export type SessionOperation =
    */
   | { readonly type: 'sessionOpen'; readonly ttlMs: number; readonly secret?: bigint }
   | { readonly type: 'sessionRenew'; readonly ids: readonly bigint[] }
-  /** Closes a session with all its replies, by its id or its number. */
+  /** Closes a session and drops its stored replies. `id` is the session's id or its number. */
   | { readonly type: 'sessionClose'; readonly id: bigint }
   /**
-   * Ends the sessions among these whose deadline has passed. The leader proposes it with its term. In an entry of
-   * another term it does nothing, so a former leader can end none.
+   * Ends those of the sessions `ids` whose deadline has passed. `term` is the term of the proposing leader. In an entry
+   * of another term the operation does nothing, so a former leader cannot end sessions.
    */
   | { readonly type: 'sessionExpire'; readonly ids: readonly bigint[]; readonly term: number }
-  /** Asks for the outcome of a request and makes it final: one that was not applied never will be. */
+  /** Asks for the outcome of a request and makes it final: a request that was not applied yet will never be applied. */
   | { readonly type: 'resolve'; readonly session: bigint; readonly sequence: number };
 
-/** `revision` is the present one, since operations on sessions make none. */
+/** The reply to a session operation. `revision` is the current revision, because these operations create none. */
 export type SessionReply =
   | { readonly type: 'sessionOpen'; readonly revision: Revision; readonly session: bigint }
-  /** The remaining time of each session, in the order asked; 0 if it does not exist. */
+  /** `ttlsMs` has the remaining time of each session, in the order of the request; 0 for an unknown session. */
   | { readonly type: 'sessionRenew'; readonly revision: Revision; readonly ttlsMs: readonly number[] }
   | { readonly type: 'sessionClose'; readonly revision: Revision; readonly closed: boolean }
   | { readonly type: 'sessionExpire'; readonly revision: Revision; readonly expired: readonly bigint[] };
 
-/** Why a request was not executed. Except for the third reason, it never will be under this number. */
+/**
+ * Why the session table refused to execute a request. After `TOO_MANY_UNACKNOWLEDGED` the client may retry with the
+ * same sequence number.
+ */
 export type SessionFailure =
   /** The session belongs to another caller. */
   | { readonly code: 'SESSION_NOT_OWNED'; readonly owner: Caller }
   /** The session does not exist: it expired or was closed. */
   | { readonly code: 'SESSION_EXPIRED' }
-  /** The client had acknowledged the reply, so it was dropped. */
+  /** The client has already acknowledged the reply to this sequence, so the session no longer stores that reply. */
   | { readonly code: 'SEQUENCE_ACKNOWLEDGED'; readonly acknowledgedThrough: number }
-  /** The request was resolved as one that never takes effect. */
+  /** An earlier `resolve` has decided that this request never takes effect. */
   | { readonly code: 'RESOLVED_NEVER' }
-  /** The session keeps too many or too large replies. Acknowledge some, then try again. */
+  /** The session stores too many or too large replies. The client must acknowledge some and then retry. */
   | { readonly code: 'TOO_MANY_UNACKNOWLEDGED'; readonly acknowledgedThrough: number };
 
-/** Lists sessions with ids above `after`; null for the first page. At most `limit`; 0 for as many as a page holds. */
+/**
+ * Lists sessions with numbers above `after`, which is null for the first page. Returns at most `limit` sessions; with
+ * 0, as many as a page holds.
+ */
 export interface SessionQuery {
   readonly type: 'sessionList';
   readonly after: bigint | null;
@@ -64,12 +70,12 @@ export interface SessionResult {
 }
 
 export interface SessionInfo {
-  /** The number of the session. */
+  /** The session's public number. The secret id is never listed. */
   readonly id: bigint;
-  /** The caller that opened it. */
+  /** The caller that opened the session. */
   readonly caller: Caller;
   readonly ttlMs: number;
-  /** In applied cluster time. 0: it ends unless it is renewed first. */
+  /** Time until the deadline, by the last applied cluster time. At 0 the session ends unless it is renewed first. */
   readonly remainingMs: number;
   /** Number of replies that are not acknowledged. */
   readonly replyCount: number;

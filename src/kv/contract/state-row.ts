@@ -16,8 +16,8 @@ export interface ScalarsRow {
 }
 
 /**
- * A new table in `Tables` does not compile until it has rows here. Capture, restore and the codec in `wire` then do not
- * compile until they handle them.
+ * The snapshot row types of each table. A table that is added to `Tables` does not compile until it is listed here, and
+ * then until capture, restore and the codec in `wire` handle its rows.
  */
 export interface TableRows {
   readonly leases: {
@@ -45,7 +45,10 @@ interface SessionRow {
   readonly caller: Caller;
 }
 
-/** A reply of the previous session. Null: the request was resolved as one that never takes effect. */
+/**
+ * A stored reply of a session; it follows that session's row. `reply` is null if `resolve` has decided that the request
+ * never takes effect.
+ */
 interface AnsweredRow {
   readonly type: 'answered';
   readonly session: bigint;

@@ -6,7 +6,7 @@
  * 256 bytes takes 0.13 µs through a DataView, and 0.22 µs byte by byte.
  */
 
-/** 128 bits as four words. */
+/** A 128-bit hash as four 32-bit words. */
 export interface Lanes {
   readonly a: number;
   readonly b: number;
@@ -88,7 +88,7 @@ function mixD(word: number): number {
   return Math.imul(rotate(Math.imul(word, D), 18), A);
 }
 
-/** Little-endian. Bytes at or past `end` count as zero. */
+/** Reads a little-endian 32-bit word at `at`. Bytes at or past `end` count as zero. */
 function wordAt(view: DataView, at: number, end: number): number {
   if (end - at >= 4) return view.getInt32(at, true);
   let word = 0;

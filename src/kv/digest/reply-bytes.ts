@@ -1,6 +1,7 @@
 /**
- * Encodes a reply for its hash and its size: a tag, then the value. Lists and objects begin with their length. The
- * fields of an object are in the order of their names, so it does not matter how it was created.
+ * Type tags of the encoding by which a reply is hashed and measured. Each value is a tag followed by its content; lists
+ * and objects begin with their length. Object fields are sorted by name, so that the encoding does not depend on how
+ * the object was built.
  */
 import { InvariantError } from '../contract/assert.ts';
 
@@ -16,10 +17,10 @@ const TAG = {
   object: 8,
 } as const;
 const FIRST_BYTES = 1_024;
-/** A larger buffer is dropped after use. There are two, and each could keep 16 MiB. */
+/** A buffer above this size, in bytes, is replaced at the next write. Otherwise each encoder could retain 16 MiB. */
 const KEPT_BYTES = 1 << 20;
 
-/** A field and the encoding of its name. */
+/** The name of an object field, and that name's encoded bytes. */
 interface Field {
   readonly name: string;
   readonly written: Uint8Array;
@@ -31,12 +32,12 @@ export class ReplyBytes {
   #room = new Uint8Array(this.#view.buffer);
   #length = 0;
   /**
-   * The fields of each kind of object by its names, in their order. Replies have few kinds, and one reply may have a
-   * hundred thousand records.
+   * Cache of sorted and encoded field names, keyed by an object's list of names. Replies have few object shapes, and
+   * one reply may have a hundred thousand records of one shape.
    */
   readonly #fields = new Map<string, readonly Field[]>();
 
-  /** Valid until the next call of `write`. */
+  /** The buffer with the encoded bytes. Valid until the next call of `write`. */
   get view(): DataView {
     return this.#view;
   }
@@ -131,8 +132,8 @@ export class ReplyBytes {
   }
 
   /**
-   * Writes a tag and returns where its `count` bytes begin. May replace `#view`, so call it before writing anything
-   * else.
+   * Writes a tag, reserves `count` bytes after it and returns their offset. May replace `#view` with a larger buffer,
+   * so read `#view` only after this call.
    */
   #tagged(tag: number, count: number): number {
     const at = this.#take(1 + count);

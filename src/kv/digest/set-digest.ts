@@ -17,7 +17,10 @@ export class SetDigest implements Lanes {
     this.d = (this.d + hash.d) | 0;
   }
 
-  /** Adds a member at a place in an order. Each place has its own odd factor, which loses no bit. */
+  /**
+   * Adds a hash multiplied by a factor that depends on `place`, so that the sum depends on the members' order. The
+   * factor is odd, so the multiplication loses no bits.
+   */
   addWeighted({ a, b, c, d }: Lanes, place: number): void {
     const factor = 2 * place + 1;
     this.a = (this.a + Math.imul(a, factor)) | 0;

@@ -1,6 +1,6 @@
 /**
- * Defines what is hashed for the digest of the state. Each kind of member has its own seed, so that equal bytes of two
- * kinds differ. All nodes must use the same layout, so a change needs a new format number.
+ * Defines what is hashed for the digest of the state. Each kind of row has its own seed, so that equal bytes of
+ * different kinds hash differently. All nodes must use the same layout, so a change needs a new format number.
  */
 import type { Caller } from '../contract/caller.ts';
 import { type Lanes, Murmur128, writeLanes } from './murmur128.ts';
@@ -21,22 +21,22 @@ const SEEDS = {
   caller: 7,
 } as const;
 
-/** createRevision, modRevision, version as float64 and lease as int64, little-endian. */
+/** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and lease as int64. */
 const RECORD_NUMBERS_BYTES = 32;
 const SCALARS_BYTES = 24;
-/** The hash of the removed record and the revision that removed it. */
+/** Size of what is hashed for a deletion: the hash of the deleted record, and the revision of the deletion. */
 const REMOVAL_BYTES = 24;
 
 export class RecordHasher {
   readonly #murmur = new Murmur128();
   readonly #numbers = new DataView(new ArrayBuffer(RECORD_NUMBERS_BYTES));
   /**
-   * A view of the last buffer. Keys and values of one log block share a buffer, and a new view costs half as much as
-   * hashing.
+   * A cached view of the buffer that was hashed last. Keys and values of one log block share a buffer, and creating a
+   * view costs half as much as the hashing itself.
    */
   #view: DataView = new DataView(new ArrayBuffer(0));
 
-  /** Valid until the next call. */
+  /** Returns the hash of a record. The result is overwritten by the next call. */
   hash(record: KvRecord): Lanes {
     this.#murmur.start(SEEDS.record);
     this.#absorb(record.key);
@@ -49,7 +49,7 @@ export class RecordHasher {
     return this.#murmur;
   }
 
-  /** Returns the hash of a removal. Valid until the next call. */
+  /** Returns the hash of a record's deletion at `revision`. The result is overwritten by the next call. */
   hashRemoval(removed: Lanes, revision: Revision): Lanes {
     writeLanes(this.#numbers, 0, removed);
     this.#numbers.setFloat64(16, revision, true);
@@ -64,11 +64,11 @@ export class RecordHasher {
   }
 }
 
-/** bytes: four words. */
+/** Size of a 128-bit hash, in bytes. */
 const LANES_BYTES = 16;
 const encoder = new TextEncoder();
 
-/** Returns the hash of a caller, which is computed once for all its rows. */
+/** Returns the hash of a caller's name. A table computes it once and reuses it for all rows of that caller. */
 export function hashCaller(caller: Caller): Lanes {
   const { buffer, byteOffset, byteLength } = encoder.encode(caller);
   const murmur = new Murmur128();
@@ -82,7 +82,7 @@ export class FenceHasher {
   readonly #murmur = new Murmur128();
   readonly #caller = new DataView(new ArrayBuffer(LANES_BYTES));
 
-  /** Valid until the next call. */
+  /** Returns the hash of a fenced prefix. The result is overwritten by the next call. */
   hash(prefix: Bytes, line: Bytes, caller: Lanes): Lanes {
     this.#murmur.start(SEEDS.fence);
     for (const { buffer, byteOffset, byteLength } of [prefix, line]) {
@@ -100,7 +100,7 @@ export class LeaseHasher {
   readonly #murmur = new Murmur128();
   readonly #numbers = new DataView(new ArrayBuffer(LEASE_BYTES));
 
-  /** Valid until the next call. */
+  /** Returns the hash of a lease. The result is overwritten by the next call. */
   hash(id: bigint, ttlMs: number, deadlineMs: number, caller: Lanes): Lanes {
     this.#numbers.setBigInt64(0, id, true);
     this.#numbers.setFloat64(8, ttlMs, true);
@@ -142,7 +142,7 @@ export class SessionHasher {
     return this.#murmur;
   }
 
-  /** `bytes`: the encoded reply. */
+  /** Returns the hash of a stored reply. `bytes` holds the encoded reply. */
   hashReply(session: bigint, sequence: number, bytes: ReplyBytes): Lanes {
     this.#numbers.setBigInt64(0, session, true);
     this.#numbers.setFloat64(8, sequence, true);

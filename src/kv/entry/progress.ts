@@ -15,10 +15,10 @@ export const EMPTY_STORE: Revision = 1;
 type RequestHead = Pick<Request, 'caller' | 'isConfined' | 'weight'>;
 const OWN_REQUEST: RequestHead = { caller: 'node' };
 
-/** Bits of an id for the ordinal; the others are for the index of the entry. */
+/** Number of low bits of a generated id that hold the request's position in its entry. The rest hold the log index. */
 const ORDINAL_BITS = 20n;
 
-/** The state as far as the operations on some of its tables need it. */
+/** The part of the state that an operation needs: the apply progress and the given tables. */
 export type StateWith<Tables> = Progress & { readonly tables: Tables };
 
 export class Progress {
@@ -52,17 +52,17 @@ export class Progress {
     return this.#caller;
   }
 
-  /** For the present operation, leases of other callers do not exist. */
+  /** Whether the current operation must treat the leases and sessions of other callers as nonexistent. */
   get isConfined(): boolean {
     return this.#isConfined;
   }
 
-  /** How many callers that caller counts as. */
+  /** The quota weight of the current operation's caller (`CallerWeights`). */
   get weight(): number {
     return this.#weight;
   }
 
-  /** The revision of the last change. An operation that changes nothing returns it. */
+  /** The revision of the last change. The reply to an operation that changes nothing carries this revision. */
   get revision(): Revision {
     return this.#revision;
   }
@@ -78,7 +78,9 @@ export class Progress {
     this.#clusterTimeMs = Math.max(this.#clusterTimeMs, clusterTimeMs);
   }
 
-  /** `ordinal`: its place in the entry. `wanted`: which values its answer needs. */
+  /**
+   * Starts an operation. `ordinal` is its position in the entry; `wanted` is how much of each value its reply needs.
+   */
   beginOperation(
     ordinal: number,
     wanted: ValueWanted = 'value',
@@ -92,27 +94,27 @@ export class Progress {
     this.#changed = false;
   }
 
-  /** Stores the rest of a change, to be executed in steps. */
+  /** Defers the remaining work of a large change, such as a range delete, so that it can be executed in steps. */
   leave(rest: Iterable<unknown>): void {
     invariant(this.#rest === null, 'what was left is done before the next change');
     this.#rest = rest;
   }
 
-  /** Returns the rest that must be executed before anything else; null for none. */
+  /** Returns and clears the work that `leave` deferred; null for none. The caller must run it before anything else. */
   takeRest(): Iterable<unknown> | null {
     const rest = this.#rest;
     this.#rest = null;
     return rest;
   }
 
-  /** Further changes of the operation get another revision. */
+  /** Starts a new change within the current operation, so that the following modifications get a new revision. */
   beginChange(): void {
     this.#changed = false;
   }
 
   /**
-   * Makes an id from the place in the log. Callers may choose ids, so this one may be taken, and the next free one is
-   * used.
+   * Generates an id from the entry's index and the operation's position in the entry. Clients may choose ids too, so if
+   * the id is taken, the next free id is returned.
    */
   madeId(isTaken: (id: bigint) => boolean): bigint {
     let id = (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
@@ -120,7 +122,7 @@ export class Progress {
     return id;
   }
 
-  /** Sets the numbers after the tables were filled. */
+  /** Restores the applied index, cluster time and revision from a snapshot. Call it after the tables are filled. */
   restore({ appliedIndex, clusterTimeMs, revision }: ScalarsRow): void {
     this.#appliedIndex = appliedIndex;
     this.#clusterTimeMs = clusterTimeMs;
@@ -141,7 +143,7 @@ export class Progress {
     return this.#revision;
   }
 
-  /** Which values the answer needs. */
+  /** How much of each value the reply to the current operation needs: the bytes, only the length, or nothing. */
   get wanted(): ValueWanted {
     return this.#wanted;
   }
@@ -151,7 +153,7 @@ export class Progress {
     return this.#changed;
   }
 
-  /** The changes of the operation were undone. */
+  /** Gives back the revision that the current operation took. Call it after the operation's changes were undone. */
   takeBackRevision(): void {
     if (this.#changed) this.#revision -= 1;
     this.#changed = false;

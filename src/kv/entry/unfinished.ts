@@ -1,7 +1,10 @@
-/** A result, or a generator of steps of some 2 µs that returns it. Nothing happens before the first step. */
+/**
+ * Either a finished result, or a generator that computes the result in steps of about 2 µs each. A generator does no
+ * work before its first step.
+ */
 export type Steps<T> = T | Generator<unknown, T>;
 
-/** Runs all steps. */
+/** Runs `work` to completion and returns its result. */
 export function allOf<T extends object>(work: Steps<T>): T {
   if (!('next' in work)) return work;
   for (;;) {
@@ -22,7 +25,7 @@ export class Unfinished {
     return this.#work !== null;
   }
 
-  /** Runs the first step, which completes most entries. */
+  /** Finishes the previous entry, then runs the first step of `work`. Most entries need only that one step. */
   begin(work: Iterator<unknown>): void {
     this.finish();
     this.#work = work;

@@ -1,4 +1,4 @@
-/** The fenced prefixes: every write under them needs the token of a line. A part of the replicated state. */
+/** The table of fenced prefixes, a part of the replicated state. A write under such a prefix needs a fencing token. */
 import type { Caller } from '../contract/caller.ts';
 import { CallerShares, type Share } from '../tables/caller-shares.ts';
 import { inRange, keyText, liesUnder, textBytes, type TextRange } from '../tables/key-text.ts';
@@ -8,7 +8,7 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { FenceHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
 
-/** The same on every node. */
+/** Maximum number of fenced prefixes. It must be the same on every node, because it affects replies. */
 export const FENCES_MAX = 1_024;
 
 interface Row {
@@ -18,16 +18,16 @@ interface Row {
   readonly hash: Lanes;
 }
 
-/** A write that was refused because it had no token. */
+/** Describes a write that was refused because it lacked the fencing token for its prefix. */
 export interface FencedOff {
   readonly prefix: Bytes;
   /** The caller that set the fence. */
   readonly caller: string;
-  /** Cluster time. */
+  /** When the write was refused, in cluster time. */
   readonly atMs: number;
 }
 
-/** The fence is looked up once in this time, however many writes are refused. */
+/** A refused write is recorded at most once in this interval, because finding its fence takes a search. */
 const FENCED_OFF_EVERY_MS = 1_000;
 
 export class FenceTable {
@@ -37,7 +37,7 @@ export class FenceTable {
   /** The lengths of the prefixes, each once, longest first. */
   #lengths: readonly number[] = [];
   readonly #hasher = new FenceHasher();
-  /** For operators only. It is not replicated, and empty after a restart. */
+  /** The last recorded refusal of a write, for operators only. Not replicated, and null after a restart. */
   #fencedOff: FencedOff | null = null;
 
   get size(): number {
@@ -49,7 +49,7 @@ export class FenceTable {
     return this.#rows.get(prefix)?.owner.caller ?? null;
   }
 
-  /** If the prefix is already fenced, it belongs to this caller from now on. */
+  /** Fences a prefix. An existing fence on the same prefix is replaced, including its line and its owner. */
   set({ prefix, line, caller }: OwnedFence): void {
     const text = keyText(prefix);
     this.remove(text);
@@ -76,12 +76,12 @@ export class FenceTable {
     this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);
   }
 
-  /** The last refused write, to about a second. */
+  /** The last write that a fence refused; null for none. Updated at most once a second. */
   get fencedOff(): FencedOff | null {
     return this.#fencedOff;
   }
 
-  /** Notes that a write to `text`, or to a range that begins there, was refused. */
+  /** Records that a write to the key `text`, or to a range that starts there, lacked the token of `line`. */
   keptOut(text: string, line: string, atMs: number): void {
     if (this.#fencedOff !== null && atMs < this.#fencedOff.atMs + FENCED_OFF_EVERY_MS) return;
     const over = [...this.#over(text)].find((row) => row.line === line);
@@ -91,13 +91,15 @@ export class FenceTable {
     }
   }
 
-  /** Returns the line of the longest fenced prefix of the key; null if it has none. */
+  /**
+   * Returns the line (the lock's ticket prefix) of the longest fenced prefix of a key; null if the key is not fenced.
+   */
   lineOver(text: string): string | null {
     for (const { line } of this.#over(text)) return line;
     return null;
   }
 
-  /** Returns the lines of all fenced prefixes that a key in the range may have. */
+  /** Returns the lines (the locks' ticket prefixes) of all fences that may cover a key in the range. */
   linesIn(range: TextRange): ReadonlySet<string> {
     const lines = new Set<string>();
     if (range.end !== null && range.end <= range.start) return lines;
@@ -109,7 +111,7 @@ export class FenceTable {
     return lines;
   }
 
-  /** Longest prefix first. */
+  /** Yields the fences whose prefix the key `text` starts with, longest prefix first. */
   *#over(text: string): Generator<Row> {
     for (const length of this.#lengths) {
       const row = length <= text.length ? this.#rows.get(text.slice(0, length)) : undefined;
@@ -117,7 +119,7 @@ export class FenceTable {
     }
   }
 
-  /** In the order of the prefixes. */
+  /** Returns all fences, sorted by prefix. */
   list(): readonly OwnedFence[] {
     const sorted = [...this.#rows.values()].toSorted((left, right) => (left.prefix < right.prefix ? -1 : 1));
     return sorted.map(({ prefix, line, owner: { caller } }) => {

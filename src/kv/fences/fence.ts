@@ -21,15 +21,16 @@ import type { PageLimits } from '../contract/request.ts';
 type FenceState = StateWith<{ readonly fences: FenceTable; readonly records: RecordTable }>;
 
 /**
- * Returns why a write must not be executed now; null if it may. Only the end of a lease deletes keys without this
- * check.
+ * Returns a `FENCED` failure if the write's fencing token is stale or missing; null if the write may proceed. Only the
+ * end of a lease deletes keys without this check.
  */
 export function barrierTo(state: FenceState, operation: WriteOperation): StepFailure | null {
   const { fence } = operation;
   if (fence === undefined && state.tables.fences.size === 0) return null;
   const line = fence === undefined ? null : keyText(fence.line);
   if (fence !== undefined && !holds(state, fence)) return fenced(state, keyText(fence.line));
-  // Reports the first of several in order, since the answer must not depend on the history of the table.
+  // If the tokens of several locks are missing, report the first lock in sort order. The reply must not depend on the
+  // order in which the fences were inserted, which can differ between nodes.
   const [missing] = [...linesOver(state, operation)].filter((needed) => needed !== line).toSorted();
   if (missing === undefined) return null;
   const { start } = operation.type === 'delete' ? operation.target : { start: operation.key };
@@ -39,7 +40,7 @@ export function barrierTo(state: FenceState, operation: WriteOperation): StepFai
 
 const NONE: readonly string[] = [];
 
-/** Returns the lines whose tokens the write needs. */
+/** Returns the lines (the locks' ticket prefixes) whose fencing tokens the write needs. */
 function linesOver(state: FenceState, operation: WriteOperation): Iterable<string> {
   const { fences } = state.tables;
   if (fences.size === 0) return NONE;
@@ -56,7 +57,7 @@ function holds(state: FenceState, { line, token }: Fence): boolean {
   return tokenOf(state, keyText(line)) === token;
 }
 
-/** Returns the token of the holder; null if there is none. */
+/** Returns the fencing token of the lock's current holder; null if the lock is free. */
 function tokenOf(state: FenceState, line: string): Revision | null {
   const { records } = state.tables;
   const [first] = records.keys({ start: line, end: null }, false, 1);
@@ -94,7 +95,7 @@ export function answerFenceQuery(state: FenceState, query: FenceQuery, limits: P
   return { type: 'fenceList', fences, more: fences.length < left.length };
 }
 
-/** Returns at least one, whatever its size. */
+/** Returns the first fences that fit within the page limits, but at least one fence, whatever its size. */
 function page(fences: readonly OwnedFence[], { pageRecordsMax, pageBytesMax }: PageLimits): OwnedFence[] {
   let bytes = 0;
   const end = fences.findIndex(({ prefix, line }, number) => {

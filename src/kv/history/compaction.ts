@@ -2,14 +2,15 @@
 import type { Revision } from '../contract/operation.ts';
 
 export interface HistoryKept {
-  /** History is kept for this long or for this many revisions, whichever is less. */
+  /** History is kept for `keptMs` milliseconds or for `keptRevisions` revisions, whichever keeps less. */
   readonly keptMs: number;
   readonly keptRevisions: number;
 }
 
 /**
- * Returns the revision to compact to, or null. Never removes history that either limit still protects. If nothing is
- * left to protect, all history goes, also what the last revision replaced.
+ * Returns the revision to compact to, or null if no compaction is due. History is discarded once it exceeds either
+ * limit, the age or the number of revisions. If even the last change is too old, all history is discarded, including
+ * the records that this change replaced.
  */
 export function compactionDue(history: HistoryInfo, { keptMs, keptRevisions }: HistoryKept): Revision | null {
   const reached = history.revisionAt(history.clusterTimeMs - keptMs);

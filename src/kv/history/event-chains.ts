@@ -1,7 +1,8 @@
 /**
- * Finds the events of one key among those from `start` to `boundary`. An event knows the previous one of its key. Here,
- * each also leads to the next one, and the last one back to the first. So the whole past of a key takes a few steps,
- * even if it changed a million times. Events after the boundary are added as they happen.
+ * An index for finding the history events of one key among the events from `start` to `boundary`. An event itself
+ * points only to the previous event of its key. This index adds a link to the next event, and from the last event back
+ * to the first. So a key's first or next event is found at once, even if the key changed a million times. Events after
+ * the boundary are linked as they are appended.
  *
  *   event        1    2    3    4    5  |  6    7    8
  *   key          a    b    a    c    a  |  b    b    d
@@ -13,16 +14,16 @@
 import { invariant } from '../contract/assert.ts';
 import type { EventListener, EventNumber, EventRing } from './event-ring.ts';
 
-/** Each takes some 0.02 µs. */
+/** Number of events that one step of `link` handles. Each event takes about 0.02 µs. */
 const EVENTS_PER_STEP = 4_096;
 
 export class EventChains implements EventListener {
   readonly #events: EventRing;
   readonly #start: EventNumber;
   readonly #boundary: EventNumber;
-  /** For each event the one it leads to, both counted from `start`. */
+  /** For each event, the next event of its key, or the key's first event if none follows. Offsets from `start`. */
   readonly #leadsTo: Uint32Array;
-  /** For the last event of a key, the next one after the boundary, counted from 1; 0 if there is none. */
+  /** For a key's last event before the boundary: its first event from the boundary on, counted from 1; 0 for none. */
   readonly #then: Uint32Array;
 
   constructor(events: EventRing, start: EventNumber, boundary: EventNumber) {
@@ -33,7 +34,7 @@ export class EventChains implements EventListener {
     this.#then = new Uint32Array(boundary - start);
   }
 
-  /** Must run to its end before anything else. Its steps return no rows. */
+  /** Builds the links in steps, yielding an empty page after each. Must finish before `next` or `first` is called. */
   *link(): Generator<readonly never[]> {
     for (let at = 0; at < this.#leadsTo.length; at++) {
       if (at % EVENTS_PER_STEP === EVENTS_PER_STEP - 1) yield [];
@@ -42,7 +43,7 @@ export class EventChains implements EventListener {
         this.#leadsTo[at] = at;
         continue;
       }
-      // The previous event was the last one so far and led to the first.
+      // The previous event was its key's last so far and linked to the key's first event. Move that link here.
       this.#leadsTo[at] = this.#from(previous);
       this.#leadsTo[previous] = at;
     }
@@ -68,7 +69,7 @@ export class EventChains implements EventListener {
     return then === 0 ? null : this.#boundary + then - 1;
   }
 
-  /** Returns the first event of the key whose last event this is. */
+  /** Returns the first event of a key, given the key's last event before the boundary. */
   first(last: EventNumber): EventNumber {
     return this.#start + this.#from(last - this.#start);
   }

@@ -2,13 +2,13 @@
  * History as an undo log: for each change of a key, the record before it. A ring of packed rows (event-page.ts) in the
  * order of (revision, ordinal). Old events are removed at the front, and those of a failed transaction at the back.
  *
- * So history does not slow down the present: a put only appends here. A past state is found from the present, back
- * along the events of a key. One event in 64, chosen by the hash of its number, also points to the last such event of
- * its key, one in 64 of those to the last of theirs, and so on. So even for a key that changed a million times, the
- * oldest revision takes some hundred steps.
+ * History does not slow down current operations: a put only appends here. A past record is found by walking back along
+ * the events of its key. Skip pointers shorten the walk, as in a skip list: one event in 64, chosen by a hash of its
+ * number, also points to the previous such event of its key, one in 64 of those to the previous one of that level, and
+ * so on. So even for a key that changed a million times, the oldest revision is a few hundred hops away.
  *
- * Events are numbered from 1. Only numbers of removed last events are used again. A pointer to a number below the front
- * means that history no longer knows the event.
+ * Events are numbered from 1. A number is reused only after its event was undone. A pointer to a number below `front`
+ * refers to an event that was already freed.
  */
 import { invariant } from '../contract/assert.ts';
 import {
@@ -42,7 +42,7 @@ import type { ValueOwners } from '../rows/value-packing.ts';
 
 export type EventNumber = number;
 
-/** Called for each new event, with the previous event of the same key, which may be gone. */
+/** Notified when an event is appended or undone. `previous` is the key's previous event, which may be freed by now. */
 export interface EventListener {
   appended(event: EventNumber, previous: EventNumber): void;
   takenBack(previous: EventNumber): void;
@@ -52,17 +52,17 @@ const GOLDEN_RATIO = 0x9e3779b1;
 const FAR_BITS = 6;
 
 export class EventRing implements ValueOwners {
-  /** Digest of all events ever. The difference of two such digests is that of the events between them. */
+  /** Digest of all events ever appended. Subtracting an earlier value gives the digest of the events since then. */
   readonly total = new SetDigest();
-  /** Set while a snapshot is being made. */
+  /** Notified of new and undone events while a snapshot is being made; otherwise null. */
   listener: EventListener | null = null;
   readonly #values: ValueBlocks;
   readonly #pages: Page[] = [];
-  /** The number of the first place on the first page. */
+  /** The event number of the first slot of the first page. */
   #base: EventNumber = 1;
   #front: EventNumber = 1;
   #next: EventNumber = 1;
-  /** The page that was removed last, kept because new memory costs more. */
+  /** The page that was freed last. It is kept for reuse, which is cheaper than allocating a new page. */
   #spare: Page | null = null;
   #lastRevision: Revision = 0;
   #ordinal = 0;
@@ -80,7 +80,7 @@ export class EventRing implements ValueOwners {
     return this.#next;
   }
 
-  /** Adds an event for a new key. `previous`: the event that deleted it before; 0 if unknown. */
+  /** Adds an event for the creation of a key. `previous` is the event that last deleted the key; 0 if unknown. */
   created(text: string, revision: Revision, previous: EventNumber, hash: Lanes): EventNumber {
     const { before, texts } = this.#append(revision, previous, hash);
     const slot = this.#slot(this.#next - 1);
@@ -89,7 +89,7 @@ export class EventRing implements ValueOwners {
     return this.#next - 1;
   }
 
-  /** Adds an event before the record in the row is replaced or removed. */
+  /** Adds an event that saves the record in `row`. Call it before that record is replaced or deleted. */
   replaced(rows: RecordRows, row: Row, revision: Revision, hash: Lanes): EventNumber {
     const page = this.#append(revision, rows.lastEvent(row), hash);
     const slot = this.#slot(this.#next - 1);
@@ -122,7 +122,8 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Returns the last event of the key with at least this level; 0 for the lowest level, where it is the previous event.
+   * Returns the target of a new event's skip pointer: the key's latest event of at least `level`, searching back from
+   * `previous`. Returns 0 if there is none, or for level 0, which needs no skip pointer.
    */
   #lastAsFar(level: number, previous: EventNumber): EventNumber {
     if (level === 0) return 0;
@@ -167,7 +168,7 @@ export class EventRing implements ValueOwners {
     return this.#page(number).before?.blocks[this.#slot(number)] ?? NO_BLOCK;
   }
 
-  /** Moves the value to the newest block. */
+  /** Moves the value of the old record that this event saved to the newest value block. */
   moveValue(number: EventNumber): void {
     const { before } = this.#page(number);
     const slot = this.#slot(number);
@@ -175,7 +176,7 @@ export class EventRing implements ValueOwners {
     before.blocks[slot] = moveValue(before.rows, slot * ROW_BYTES, this.#values, this.blockOf(number));
   }
 
-  /** Returns the digest of all events up to this one. */
+  /** Returns the digest of all events up to and including the event `number`. */
   digest(number: EventNumber): Lanes {
     return readLanes(this.#page(number).fields, this.#slot(number) * EVENT_BYTES + DIGEST);
   }
@@ -229,8 +230,8 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Removes the last event after its effect was undone; the row owns the value again. After the last event of a
-   * revision, `total` is reset to its value before that revision.
+   * Removes the last event after its effect was undone; the record's row owns the saved value again. Does not update
+   * the digest `total`: the caller resets it after undoing the whole revision.
    */
   takeBack(): void {
     invariant(this.#front < this.#next, 'only what is there is taken back');
@@ -257,7 +258,7 @@ export class EventRing implements ValueOwners {
   }
 }
 
-/** 0 for most events. Each level has one in 64 of the events of the level below. */
+/** Returns an event's skip-list level: 0 for most events. Each level has one in 64 of the events of the level below. */
 function levelOf(number: EventNumber): number {
   return Math.floor(Math.clz32(Math.imul(number, GOLDEN_RATIO)) / FAR_BITS);
 }

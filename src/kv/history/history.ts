@@ -23,35 +23,35 @@ import { OrderedKeys } from '../tables/ordered-keys.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import type { ValueBlocks } from '../rows/value-blocks.ts';
 
-/** A state to which history can be taken back. */
+/** A point in history to which a failed transaction can be rolled back. */
 export interface Savepoint {
   readonly next: EventNumber;
   readonly total: Lanes;
 }
 
-/** More events than there ever are at a time. */
+/** Event numbers of deleted keys are stored modulo this value, which exceeds the number of events ever held at once. */
 const NUMBER_ENDS = 2 ** 31;
 
-/** Returns the first event from `front` on whose number has this remainder. */
+/** Recovers a full event number: returns the first number from `front` on that equals `end` modulo `NUMBER_ENDS`. */
 export function withEnd(end: number, front: EventNumber): EventNumber {
   const behind = (end - (front % NUMBER_ENDS) + NUMBER_ENDS) % NUMBER_ENDS;
   return front + behind;
 }
 
-/** Nothing was compacted yet. */
+/** The value of the floor, the oldest readable revision, before the first compaction. */
 export const NO_FLOOR: Revision = 0;
 
 export class History {
   readonly events: EventRing;
-  /** Deleted keys with the event that deleted them (`withEnd`). Only changes when a key is created or deleted. */
+  /** Maps each deleted key to the event that deleted it, modulo `NUMBER_ENDS`. Overwriting a key never touches it. */
   readonly #gone: KeyDirectory;
   readonly #goneOrder = new OrderedKeys();
   readonly #totalAtFloor = new SetDigest();
   #floor: Revision = NO_FLOOR;
-  /** Events from here on are needed by a snapshot that is being made; null if there is none. */
+  /** The first event that a snapshot in progress still needs, so `cleanUp` stops there; null without a snapshot. */
   #heldFrom: EventNumber | null = null;
 
-  /** `keySeed`: see `StateMemory`. */
+  /** `keySeed` seeds the hash table of deleted keys (see `StateMemory`). */
   constructor(values: ValueBlocks, keySeed: number) {
     const events = new EventRing(values);
     this.events = events;
@@ -71,7 +71,7 @@ export class History {
     return digest;
   }
 
-  /** Digest of the events up to the floor. Some of them may have been added after the floor was set. */
+  /** Returns the digest of all events up to the floor revision, including events appended after the floor was set. */
   #throughFloor(): Lanes {
     const last = this.events.firstAfter(this.#floor) - 1;
     return last < this.events.front ? this.#totalAtFloor : this.events.digest(last);
@@ -84,8 +84,9 @@ export class History {
   }
 
   /**
-   * Returns at most `max` deleted keys that can still be read at some revision, in order or in reverse. Other deleted
-   * keys wait for clean-up and are skipped. There may be a million of them, so each key is a step.
+   * Returns at most `max` deleted keys that are still readable at some revision, in key order or reversed. Keys that
+   * were deleted at or below the floor and only wait for clean-up are skipped. There may be a million of those, so the
+   * generator yields after each skipped key.
    */
   *goneKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
     const found: string[] = [];
@@ -93,7 +94,7 @@ export class History {
     while (found.length < max) {
       const some = reverse ? this.#goneOrder.keysReversed(rest, max) : this.#goneOrder.keys(rest, max);
       for (const text of some) {
-        // It may have been cleaned up meanwhile.
+        // Look the key up again: `cleanUp` may have removed it while this generator was paused.
         const event = this.goneAt(text);
         if (event !== 0 && this.events.revision(event) > this.#floor) found.push(text);
         else yield;
@@ -115,7 +116,9 @@ export class History {
     this.#goneOrder.insert(text);
   }
 
-  /** Removes a key from the deleted ones, because it exists again. Returns the event that had deleted it, or 0. */
+  /**
+   * Removes a key from the list of deleted keys because it exists again. Returns the event that had deleted it, or 0.
+   */
   takeGone(text: string): EventNumber {
     if (this.#goneOrder.size === 0) return 0;
     const event = this.goneAt(text);
@@ -141,7 +144,7 @@ export class History {
     this.events.listener = listener;
   }
 
-  /** The snapshot no longer needs events before this one. */
+  /** Allows `cleanUp` to free the events below `before`, which the snapshot in progress no longer needs. */
   letGo(before: EventNumber): void {
     invariant(this.#heldFrom !== null && before >= this.#heldFrom, 'what was let go of is not held again');
     this.#heldFrom = before;
@@ -152,7 +155,7 @@ export class History {
     this.events.listener = null;
   }
 
-  /** Frees at most `eventsMax` events that nobody may read any more. Returns their number. */
+  /** Frees at most `eventsMax` events that are below the floor and not held by a snapshot. Returns their number. */
   cleanUp(eventsMax: number): number {
     const { events } = this;
     const end = Math.min(events.next, this.#heldFrom ?? Infinity, events.front + eventsMax);

@@ -9,7 +9,7 @@ import type { Revision } from '../contract/operation.ts';
 
 interface Mark {
   readonly clusterTimeMs: number;
-  /** The last revision at that time. */
+  /** The store's revision at `clusterTimeMs`. */
   readonly revision: Revision;
 }
 
@@ -21,7 +21,7 @@ export class RevisionTimes {
   #stepMs = STEP_MS;
   #nextMs = 0;
 
-  /** The store is at `revision` when cluster time reaches `clusterTimeMs`. */
+  /** Records that the store is at `revision` when cluster time reaches `clusterTimeMs`. */
   passed(clusterTimeMs: number, revision: Revision): void {
     if (clusterTimeMs < this.#nextMs || this.#marks.at(-1)?.revision === revision) return;
     this.#marks.push({ clusterTimeMs, revision });

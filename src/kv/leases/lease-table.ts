@@ -14,14 +14,14 @@ import { SetDigest } from '../digest/set-digest.ts';
 import { LeaseHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
 
-/** The same on every node. Each takes some 500 bytes. */
+/** Maximum number of leases; the same on every node. Each lease takes about 500 bytes of memory. */
 export const LEASES_MAX = 100_000;
 
 export interface Lease {
   readonly id: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
-  /** The rows of the caller that it was granted to. */
+  /** The quota record of the caller that the lease was granted to. */
   readonly owner: Readonly<Share>;
   readonly keys: ReadonlySet<string>;
 }
@@ -41,7 +41,7 @@ export class LeaseTable {
   readonly shares = new CallerShares(LEASES_MAX);
   readonly #deadlines = new Deadlines();
   readonly #hasher = new LeaseHasher();
-  /** The lease that was removed last, since some of its keys may still exist. */
+  /** The lease that was removed last. It is kept because its keys are deleted afterwards, in steps. */
   #ending: Pick<Row, 'id' | 'keys'> = { id: NO_LEASE, keys: new Set() };
 
   get size(): number {
@@ -52,7 +52,7 @@ export class LeaseTable {
     return this.#rows.get(id) ?? null;
   }
 
-  /** The id must be free. */
+  /** Adds a lease. `id` must not be in use. */
   grant(id: bigint, ttlMs: number, deadlineMs: number, caller: Caller): void {
     const owner = this.shares.add(caller);
     const hash = this.#hashOf(id, ttlMs, deadlineMs, owner);
@@ -100,7 +100,10 @@ export class LeaseTable {
     return lease.keys;
   }
 
-  /** Returns leases whose deadline has passed, up to `max` keys and leases together, but at least one. */
+  /**
+   * Returns leases whose deadline has passed, earliest first. Stops when the leases and their keys together would
+   * exceed `max`, but returns at least one lease if any is due.
+   */
   due(clusterTimeMs: number, max: number): bigint[] {
     let weight = 0;
     return this.#deadlines.due(clusterTimeMs, (id) => {

@@ -17,7 +17,7 @@ import type { PageLimits } from '../contract/request.ts';
 /** The part of the state that operations on leases use. */
 type LeaseState = StateWith<{ readonly leases: LeaseTable; readonly records: RecordTable }>;
 
-/** Returns a lease that the present operation may use, or null. */
+/** Returns the lease; null if it does not exist, or if the request is confined and another caller owns the lease. */
 export function findLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): Lease | null {
   const lease = state.tables.leases.find(id);
   if (lease === null || !state.isConfined) return lease;
@@ -68,7 +68,7 @@ function revoke(state: LeaseState, id: bigint): Reply {
   return { type: 'leaseRevoke', revision: state.revision, deleted };
 }
 
-/** Ends leases. The leader chose them by an earlier state, so those that were renewed since are skipped. */
+/** Ends the expired leases among `ids`. Skips leases that were renewed after the leader proposed the expiry. */
 function* expire(state: LeaseState, ids: readonly bigint[], term: number): Generator<unknown, Reply> {
   const { leases } = state.tables;
   const expired: bigint[] = [];
@@ -109,14 +109,17 @@ export function answerLeaseQuery(state: LeaseState, query: LeaseQuery, limits: P
   }
   const { limit, after } = query;
   const max = limit === 0 ? limits.pageRecordsMax : Math.min(limit, limits.pageRecordsMax);
-  // One more than the page holds shows whether the list continues.
+  // Fetch one id more than the page holds, to find out whether the list continues.
   const ids = leases.idsAfter(after, max + 1);
   const found = ids.slice(0, max).map((id) => leases.find(id));
   const infos = found.filter((lease) => lease !== null).map((lease) => infoOf(state, lease));
   return { type: 'leaseList', leases: infos, more: ids.length > max };
 }
 
-/** Returns the first `max` in order, without sorting all of them: there may be a million, and clients may ask often. */
+/**
+ * Returns the `max` smallest keys in order, without sorting all keys: a lease may have a million, and clients may ask
+ * often.
+ */
 function firstOf(texts: Iterable<string>, max: number): readonly string[] {
   let found: string[] = [];
   let last: string | undefined;

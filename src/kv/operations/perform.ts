@@ -31,12 +31,16 @@ import { numbered } from './ticket.ts';
 import { performTxn } from './txn.ts';
 import type { Steps } from '../entry/unfinished.ts';
 
-/** So that a turn of the server, which executes some 2,000 steps, copies 8 MiB and one more answer at most. */
+/**
+ * Reading this many bytes of values from disk counts as one step. So a server turn of about 2,000 steps copies at most
+ * 8 MiB plus one reply.
+ */
 const COPIED_BYTES_PER_STEP = 4_096;
 
 /**
- * Executes the requests of an entry in order. Each reply is in `replies` as soon as it is known; what remains of the
- * last request follows. Long requests take several steps, and the state must not be read between two of them.
+ * Executes the requests of an entry in order. Each reply is pushed to `replies` as soon as it is known, possibly before
+ * deferred work of its request, such as a range delete, is done. Long requests take several steps, and the state must
+ * not be read between two steps.
  */
 export function* performEntry(
   state: State,
@@ -59,7 +63,7 @@ export function* performEntry(
     replies.push(reply);
     const rest = state.takeRest();
     if (rest !== null) yield* rest;
-    // Pauses, so that copied values can be sent before more are copied.
+    // Yield in proportion to the bytes read from disk, so that the server can send those values before more are read.
     for (let bytes = state.values.coldReadBytes - copiedBytes; bytes >= COPIED_BYTES_PER_STEP; ) {
       bytes -= COPIED_BYTES_PER_STEP;
       yield;
@@ -97,7 +101,7 @@ function perform(state: State, operation: Operation): Steps<Reply> {
   }
 }
 
-/** The number of a ticket is already in its key. */
+/** Checks the fence, then executes a put, delete or increment. A ticket's key must already include its number. */
 function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {
   const barrier = barrierTo(state, operation);
   if (barrier !== null) return fail(state, barrier);
@@ -113,7 +117,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   }
 }
 
-/** Every put is a change, also one with the same value, as in etcd. */
+/** Executes a put. Every successful put creates a revision, even if the value is unchanged, as in etcd. */
 function put(
   state: State,
   { key, value, conditions, returnPrevious, lease: wanted = NO_LEASE }: PutOperation,
@@ -135,12 +139,18 @@ function put(
   return { type: 'put', revision, previous: returnPrevious ? current : null };
 }
 
-/** Conditions need no value. It is only read if the reply contains it, since it may be outside of memory. */
+/**
+ * Reads the current record to check conditions. Its value may be on disk and conditions do not need it, so the value is
+ * read only if the reply returns it (`withValue`).
+ */
 function currentOf({ tables, wanted }: State, row: Row, key: Bytes, withValue: boolean): KvRecord {
   return tables.records.read(row, key, withValue ? wanted : 'nothing');
 }
 
-/** Many requests at once may fail on the same record. */
+/**
+ * Returns a `CONFLICT` failure with the current record. Reads it with `get`, which brings frequently read values back
+ * into memory, because many requests may fail on the same record.
+ */
 function conflict(state: State, row: Row | undefined, key: Bytes): FailureReply {
   const current = row === undefined ? null : state.tables.records.get(row, key, state.wanted);
   return fail(state, { code: 'CONFLICT', current });
@@ -181,14 +191,15 @@ function removeRange(
   target: KeyRange,
   operation: DeleteOperation,
 ): Steps<WriteReply | FailureReply> {
-  // A condition is about one record, so none can hold for a range. Such requests are refused before they enter the log.
+  // Fail a range delete with conditions, because a condition applies to one record. This is only a safeguard: the
+  // server refuses such requests before they enter the log.
   if (operation.conditions.length > 0) return fail(state, { code: 'CONFLICT', current: null });
   const range = textRange(target);
   if (state.tables.records.count(range) === 0) return deleted(state, 0, []);
   return operation.returnPrevious ? takeRange(state, range) : removeAll(state, range, []);
 }
 
-/** Deletes a range and returns its records, one in each step. Deletes nothing if they do not fit in an answer. */
+/** Deletes a range and returns its records, reading one per step. Deletes nothing if they do not fit in a reply. */
 function* takeRange(state: State, range: TextRange): Generator<unknown, WriteReply | FailureReply> {
   const { records } = state.tables;
   const size = new AnswerSize();
@@ -213,8 +224,8 @@ function deleted(state: State, count: number, previous: readonly KvRecord[]): Wr
 }
 
 /**
- * Takes a new revision if it creates the key or changes its value. An increment by 0 of an existing counter does
- * neither.
+ * Adds to a counter. Creates a revision only if the key is created or its value changes, so not for an increment by 0
+ * of an existing counter.
  */
 function increment(state: State, { key, by }: IncrementOperation): WriteReply | FailureReply {
   const { records } = state.tables;
@@ -230,7 +241,7 @@ function increment(state: State, { key, by }: IncrementOperation): WriteReply | 
   return { type: 'increment', revision: state.revision, value };
 }
 
-/** The floor only rises. A revision that could not be read once can never be read again. */
+/** Raises the floor, the oldest readable revision. Fails at or below the current floor, or beyond the next revision. */
 function compact(state: State, { revision }: CompactOperation): Reply {
   const { history } = state.tables;
   if (revision > state.revision + 1)

@@ -29,10 +29,13 @@ import type { State } from '../state/state.ts';
 import { numbered } from './ticket.ts';
 import type { Steps } from '../entry/unfinished.ts';
 
-/** Reads in the log must not depend on the settings of a node. */
+/**
+ * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a node's
+ * settings.
+ */
 export const TXN_PAGE: PageLimits = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
 
-/** Comparisons of single keys or operations that count as one step. */
+/** A transaction yields after this many single-key comparisons or operations. */
 const ITEMS_PER_STEP = 4;
 
 /** The steps to execute: those of the chosen branch, and of nested transactions. */
@@ -97,17 +100,17 @@ function* planOf(records: RecordTable, txn: TxnOperation): Generator<unknown, Pl
   return { branch, steps };
 }
 
-/** The functions that executing a plan needs. */
+/** The callbacks and the size counter that `run` needs to execute a transaction's plan. */
 interface Means {
   readonly revision: () => number;
   readonly perform: (step: Simple) => Steps<Done>;
-  /** Returns the rest of the previous step. */
+  /** Returns the work that the previous operation deferred, such as the deletions of a range; null for none. */
   readonly takeRest: () => Iterable<unknown> | null;
-  /** Size of all results together. */
+  /** Counts the total size of the transaction's results, to enforce the limit for one reply. */
   readonly size: AnswerSize;
 }
 
-/** Each record that is read is a step, because an entry may have many transactions that read much. */
+/** Executes a plan's operations in order. Yields after each record read, because one entry may read very many. */
 function* run(plan: Plan, place: string, means: Means): Generator<unknown, Outcome> {
   const results: StepResult[] = [];
   for (const [number, step] of plan.steps.entries()) {
@@ -164,12 +167,12 @@ function stepFailure(failure: Failure): StepFailure {
 }
 
 /**
- * Makes sure that a key changes once in a transaction, so that a revision has one record for it. Refuses to put a key
- * that was put or deleted before, and to delete one that was put. Deleting twice is allowed.
+ * Ensures that a transaction changes each key at most once, so that a revision has one record per key. Refuses a put of
+ * a key that the transaction has put or deleted, and a delete of a key that it has put. Deleting twice is allowed.
  */
 class Changes {
   readonly #records: RecordTable;
-  /** The first event of the transaction. */
+  /** The number of the first history event that this transaction creates. */
   readonly #start: number;
   readonly #put: string[] = [];
 
@@ -178,7 +181,7 @@ class Changes {
     this.#start = start;
   }
 
-  /** Returns true if the step would change a key a second time, and remembers it otherwise. */
+  /** Returns true if the step would change a key a second time. Otherwise records the key of a put or increment. */
   twice(step: WriteOperation): boolean {
     if (step.type === 'delete') {
       const range = textRange(step.target);

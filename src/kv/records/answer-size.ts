@@ -1,6 +1,6 @@
 /**
- * Limits the size of an answer. A node builds it as a whole, sends it in one frame, and may keep it for a session.
- * Without a limit, a get that names a large key a thousand times would cost a cluster its leader.
+ * Limits the size of a reply. A node builds each reply whole, sends it in one frame, and may store it in a session.
+ * Without a limit, a get that names a large key a thousand times could stall the leader until it is deposed.
  */
 import type {
   Bytes,
@@ -12,10 +12,10 @@ import type {
   StepResult,
 } from '../contract/operation.ts';
 
-/** bytes. The same on every node, because the log decides what a transaction reads. */
+/** Maximum size of the records in one reply, in bytes. The same on every node, because it affects transactions. */
 export const ANSWER_BYTES_MAX: number = 8 << 20;
 
-/** bytes. Added for each record, for its numbers. */
+/** Bytes counted for each record in addition to its key and value, for its revisions, version and lease. */
 const RECORD_CHARGE_BYTES = 64;
 
 /** Counts the size of an answer. A single record always fits. */
@@ -40,7 +40,10 @@ export function tooLarge(): TooLarge {
 
 type GetAnswer = GetResult | { readonly type: 'failure'; readonly failure: TooLarge };
 
-/** Returns the records of all keys, or a failure if they do not fit. Leaving one out would mean that it is absent. */
+/**
+ * Returns the record of every key, or a failure if they do not fit in one reply. A partial result is not possible,
+ * because a missing record would mean that its key is absent.
+ */
 export function getAll(keys: readonly Bytes[], read: (key: Bytes) => KvRecord | null): GetAnswer {
   const size = new AnswerSize();
   const records: (KvRecord | null)[] = [];
@@ -52,7 +55,10 @@ export function getAll(keys: readonly Bytes[], read: (key: Bytes) => KvRecord | 
   return { type: 'get', records };
 }
 
-/** The same in steps, for keys that may take long. For present records, steps would make all reads 6 % slower. */
+/**
+ * Like `getAll`, but yields after each key, for slow reads of past revisions. Reads of current records use `getAll`,
+ * because yielding would make them 6 % slower.
+ */
 export function* getEach(
   keys: readonly Bytes[],
   read: (key: Bytes) => KvRecord | null,

@@ -1,4 +1,4 @@
-/** Answers reads. A page limits how long they take; reads of the past are answered in steps. */
+/** Answers reads. The page limits bound the time of a current read; reads of past revisions run in steps. */
 import { getAll } from './answer-size.ts';
 import { invariant } from '../contract/assert.ts';
 import { keyText, textBytes, textRange } from '../tables/key-text.ts';
@@ -33,12 +33,12 @@ function get({ records, wanted }: Past, key: Bytes): KvRecord | null {
   return row === undefined ? null : records.get(row, key, wanted);
 }
 
-/** Returns at least one record if there is one, whatever its size, and then as many as the page holds. */
+/** Returns one page of a scan: as many records as the limits allow, but at least one if the range has any. */
 function page({ records, wanted }: Past, query: ScanQuery, limits: PageLimits): ScanResult {
   invariant(limits.pageRecordsMax >= 1, 'a page holds a record, so that paging comes to an end');
   const { pageRecordsMax, pageBytesMax } = limits;
   const recordsMax = query.limit === 0 ? pageRecordsMax : Math.min(query.limit, pageRecordsMax);
-  // One key more than the page holds shows whether the range continues.
+  // Fetch one key more than the page holds, to find out whether the range continues.
   const texts = records.keys(textRange(query.range), query.reverse, recordsMax + 1);
   const found: KvRecord[] = [];
   let bytes = 0;

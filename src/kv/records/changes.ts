@@ -1,8 +1,8 @@
 /**
  * Returns changes for watches: the events of history in order, with the record before and after each.
  *
- * An event contains the record before it. The record after it is in the next event of the same key, or is the present
- * one. So a part of history is read from its end. A key changes at most once in a revision.
+ * An event stores only the record before its change. The record after the change is stored in the next event of the
+ * same key, or is the current record. So a range of history is read backwards. A key changes at most once per revision.
  *
  *   event              5    6    7    8    9  │
  *   key                a    b    a    c    a  │  the present
@@ -19,16 +19,16 @@ import type { Unfinished } from '../entry/unfinished.ts';
 /** The place of a change in the order of all changes. Only valid on this node. */
 export type ChangePlace = EventNumber;
 
-/** Values are read when they are asked for, which is possible until the change is cleaned up. */
+/** One change of a key. `before` and `after` read the records lazily, which works until the change is cleaned up. */
 export interface Change {
   readonly place: ChangePlace;
   readonly revision: Revision;
   /** The key as text (key-text.ts). */
   readonly text: string;
   readonly isDeletion: boolean;
-  /** Null if the key was deleted. */
+  /** Returns the record after the change; null if the change deleted the key. */
   after(): KvRecord | null;
-  /** Null if the key did not exist. */
+  /** Returns the record before the change; null if the key did not exist. */
   before(): KvRecord | null;
 }
 
@@ -52,13 +52,13 @@ export class ChangeLog {
     this.#unfinished = unfinished;
   }
 
-  /** The place of the next change. */
+  /** The position that the next change will get. */
   get end(): ChangePlace {
     this.#unfinished.finish();
     return this.#history.events.next;
   }
 
-  /** Changes before this place are gone. */
+  /** The position of the oldest change in memory; earlier changes were cleaned up. */
   get front(): ChangePlace {
     return this.#history.events.front;
   }
@@ -74,8 +74,9 @@ export class ChangeLog {
   }
 
   /**
-   * Examines at most `looksMax` changes from a place on, 0.05 µs each. It ends before a revision that does not fit,
-   * unless that is the first one: a larger revision needs several calls.
+   * Finds the changes of wanted keys among at most `looksMax` changes from `from` on, at about 0.05 µs each. The search
+   * ends at a revision boundary, unless the first revision alone has more than `looksMax` changes; that revision then
+   * needs several calls.
    */
   find(from: ChangePlace, looksMax: number, isWanted: (text: string) => boolean): ChangesFound {
     this.#unfinished.finish();
@@ -91,8 +92,8 @@ export class ChangeLog {
   }
 
   /**
-   * Returns the changes at these places. They must include every change of their keys from the first place to
-   * `boundary`.
+   * Returns the changes at `places`. For each key that occurs, `places` must list all its changes from the first place
+   * up to `boundary`.
    */
   read(places: readonly ChangePlace[], boundary: ChangePlace): Change[] {
     const laterOf = new Map<string, EventNumber>();
@@ -120,9 +121,9 @@ class KeyChange implements Change {
   readonly isDeletion: boolean;
   readonly #records: RecordTable;
   readonly #history: History;
-  /** The next event of the key; null if there is none yet. */
+  /** The key's next event after this change; null if none existed when this object was created. */
   readonly #later: EventNumber | null;
-  /** Returns the next event of the key if there is one by now. */
+  /** Looks up the key's next event, which may have been appended after this object was created. */
   readonly #firstLater: () => EventNumber | null;
 
   constructor(

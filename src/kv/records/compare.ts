@@ -4,10 +4,10 @@ import { keyText, textRange } from '../tables/key-text.ts';
 import type { Bytes, Compare, KvRecord, Operand } from '../contract/operation.ts';
 import type { RecordTable } from './record-table.ts';
 
-/** No comparison uses the key of a record. */
+/** Placeholder key for reading a record; comparisons never look at the record's key. */
 const NO_KEY = new Uint8Array(0);
 
-/** Returns whether a comparison holds. For a range, which may have a million keys, each key is a step. */
+/** Returns whether a comparison holds. For a range, which may be huge, returns a generator that yields per key. */
 export function compareHolds(records: RecordTable, compare: Compare): boolean | Generator<unknown, boolean> {
   const { start, end } = compare.target;
   return end === null ? holdsAt(records, keyText(start), compare) : holdsInRange(records, compare);
@@ -71,7 +71,7 @@ function accepts(operator: Compare['operator'], difference: number): boolean {
   }
 }
 
-/** Works for numbers and bigints mixed, which are never equal by `===`. */
+/** Returns -1, 0 or 1. Uses only `<` and `>`, because a number and a bigint are never equal by `===`. */
 function sign(left: number | bigint, right: number | bigint): number {
   return Number(left > right) - Number(left < right);
 }

@@ -1,12 +1,12 @@
 import { unreachable } from '../contract/assert.ts';
 import type { Condition, KvRecord } from '../contract/operation.ts';
 
-/** Whether all conditions hold for the record; null if the key is absent. */
+/** Whether all conditions hold for the record `current`, which is null if the key is absent. */
 export function allHold(conditions: readonly Condition[], current: KvRecord | null): boolean {
   return conditions.every((condition) => holds(condition, current));
 }
 
-/** An absent key has no revision and no version, not even 0. */
+/** Whether one condition holds. A `revision` or `version` condition never holds for an absent key, not even with 0. */
 function holds(condition: Condition, current: KvRecord | null): boolean {
   switch (condition.type) {
     case 'absent':

@@ -6,7 +6,7 @@ const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 const DIGITS_MAX = INT64_MIN.toString().length;
 
-/** One number, one spelling: no plus sign, no leading zeros, no minus zero. */
+/** Matches the canonical decimal form of an integer: no plus sign, no leading zeros, no minus zero. */
 const CANONICAL = /^(?:0|-?[1-9][0-9]*)$/u;
 
 /** Returns null for anything that `printCounter` does not produce. */

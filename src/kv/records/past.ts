@@ -1,6 +1,6 @@
 /**
- * Reads at an earlier revision. Deleted keys are in a list of their own, so that reads of the present never meet them.
- * Here both lists are merged.
+ * Reads at an earlier revision. Deleted keys are kept in a separate list, so that they do not slow down reads of the
+ * current state. A scan of the past merges the current keys with the deleted keys.
  */
 import { getEach } from './answer-size.ts';
 import type { History } from '../history/history.ts';
@@ -20,7 +20,7 @@ import type { PageLimits } from '../contract/request.ts';
 import type { Steps } from '../entry/unfinished.ts';
 import type { ValueWanted } from '../rows/value-blocks.ts';
 
-/** A page examines this many times as many keys as it may hold, since most of them may not have existed then. */
+/** A scan examines up to this many keys per record of the page limit, as many may be absent at the revision read. */
 const LOOKS_PER_RECORD = 4;
 
 /** The revision that stands for the present in a query. */
@@ -36,11 +36,14 @@ export interface Past {
   readonly history: History;
   /** The present revision. */
   readonly revision: Revision;
-  /** Which values an answer needs. */
+  /** How much of each value the reply needs: the bytes, only the length, or nothing. */
   readonly wanted: ValueWanted;
 }
 
-/** Answers in steps: a scan examines many keys, and a key that changed a million times takes some hundred steps. */
+/**
+ * Answers a read at an earlier revision. Runs in steps, because a scan examines many keys, and finding the old record
+ * of a key that changed a million times takes a few hundred hops.
+ */
 export function answerPast(
   past: Past,
   query: PastQuery,

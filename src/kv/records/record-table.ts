@@ -44,7 +44,7 @@ export class RecordTable {
   readonly #order = new OrderedKeys();
   readonly #rows: RecordRows;
   readonly #hasher = new RecordHasher();
-  /** For the values of records and of history. */
+  /** Compacts sparse value blocks, for the values of current records and of history. */
   readonly packing: ValuePacking;
   /** Number of keys that are being deleted and are still in the ordered list. */
   #leaving = 0;
@@ -66,14 +66,14 @@ export class RecordTable {
     return this.#rowOf.find(text);
   }
 
-  /** Returns the row of a key that an ordered walk has returned, so it exists. */
+  /** Returns the row of a key that is known to exist, for example from a scan. Throws if the key is absent. */
   rowOf(text: string): Row {
     const row = this.#rowOf.find(text);
     invariant(row !== undefined, 'every ordered key has a record');
     return row;
   }
 
-  /** Returns a record for a single read. Use `read` to go through many. */
+  /** Returns a record for a point read, and may bring its value back from disk into memory. Scans use `read`. */
   get(row: Row, key: Bytes, wanted: ValueWanted): KvRecord {
     return wanted === 'value'
       ? this.#rows.read(row, key, this.#rows.recall(row))
@@ -104,7 +104,7 @@ export class RecordTable {
     return this.#order.count(range);
   }
 
-  /** Returns all keys of the range in order, one in each step. No record may be created or deleted meanwhile. */
+  /** Iterates over the keys of the range in order. No record may be created or deleted during the iteration. */
   eachKey(range: TextRange): Iterable<string> {
     return this.#order.each(range);
   }
@@ -114,7 +114,7 @@ export class RecordTable {
     return reverse ? this.#order.keysReversed(range, max) : this.#order.keys(range, max);
   }
 
-  /** Returns the last event of the key that history may know; 0 for none. */
+  /** Returns the number of the key's last history event, which may be freed by now; 0 for none. */
   lastEvent(text: string): EventNumber {
     const row = this.#rowOf.find(text);
     return row === undefined ? this.#history.goneAt(text) : this.#rows.lastEvent(row);
@@ -174,7 +174,7 @@ export class RecordTable {
     this.#place(text, record, hash, event);
   }
 
-  /** Adds a record of a snapshot that is older than all history. The events follow. */
+  /** Adds a record from a snapshot without a history event. The snapshot's events are replayed afterwards. */
   restore(record: KvRecord): void {
     this.#place(keyText(record.key), record, this.#hasher.hash(record), NO_EVENT);
   }
@@ -197,7 +197,7 @@ export class RecordTable {
     this.#removed(text, row, revision);
   }
 
-  /** Deletes the keys, which must exist, in key order. They no longer count from the first step on. */
+  /** Returns steps that delete the keys, which must exist, in key order. `size` excludes the keys at once. */
   removeKeys(texts: ReadonlySet<string>, revision: Revision): Iterable<unknown> {
     this.#leaving += texts.size;
     return this.#removeLeaving(texts, revision);
@@ -280,7 +280,7 @@ export class RecordTable {
   }
 }
 
-/** Sorts few keys at once, and a million in steps. */
+/** Returns the keys in sorted order. A small set is sorted at once; for a large set the generator yields per key. */
 function* inOrder(texts: ReadonlySet<string>): Generator<void, Iterable<string>> {
   if (texts.size <= SORTED_AT_ONCE) return [...texts].toSorted();
   const ordered = new OrderedKeys();

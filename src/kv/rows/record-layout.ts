@@ -76,7 +76,7 @@ export function moveValue(
   return block;
 }
 
-/** Copies words, since reading and writing them as float64 could change bits. */
+/** Copies a row. The fields from lease to value length are copied as integers, because float64 could alter bits. */
 export function copyRow(from: DataView, fromAt: number, to: DataView, toAt: number): void {
   to.setFloat64(toAt + CREATE_REVISION, from.getFloat64(fromAt + CREATE_REVISION, true), true);
   to.setFloat64(toAt + MOD_REVISION, from.getFloat64(fromAt + MOD_REVISION, true), true);

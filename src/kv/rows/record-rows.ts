@@ -36,7 +36,7 @@ interface Page {
   readonly fields: DataView;
   readonly blocks: Uint32Array;
   readonly texts: string[];
-  /** Number of rows that were ever used on the page, and places of those that are free again. */
+  /** How many slots of this page were ever allocated. `released` lists the slots among them that are free again. */
   given: number;
   readonly released: number[];
 }
@@ -46,12 +46,15 @@ const PAGE_ROWS = 1 << PAGE_BITS;
 
 export class RecordRows implements ValueOwners {
   readonly #values: ValueBlocks;
-  /** Null for an empty page, which is used next. */
+  /** The pages by page number. A page that became empty is null; `#gone` lists such numbers for reuse. */
   readonly #pages: (Page | null)[] = [];
   readonly #gone: number[] = [];
   /** Numbers of the pages with a free row. */
   readonly #open: number[] = [];
-  /** The page that was freed last. Otherwise a single key that comes and goes would allocate a page each time. */
+  /**
+   * The page that was freed last, kept for reuse. Otherwise creating and deleting one key could allocate a page each
+   * time.
+   */
   #spare: Page | null = null;
 
   constructor(values: ValueBlocks) {
@@ -63,14 +66,14 @@ export class RecordRows implements ValueOwners {
     return this.#pages.length - this.#gone.length + (this.#spare === null ? 0 : 1);
   }
 
-  /** The first row that may exist, and the one after the last. */
+  /** The lowest row number. With `next`, which is exclusive, it bounds all rows that may exist. */
   readonly front: Row = 0;
 
   get next(): Row {
     return this.#pages.length * PAGE_ROWS;
   }
 
-  /** Returns a row for the record of this key. */
+  /** Allocates a row for the record of the key `text`. */
   allocate(text: string): Row {
     const number = this.#open.at(-1) ?? this.#addPage();
     const row = number * PAGE_ROWS;
@@ -90,7 +93,7 @@ export class RecordRows implements ValueOwners {
     return number;
   }
 
-  /** Releases the row. Its value belongs to an event, or was released. */
+  /** Frees the row. Its value must already have been handed to a history event or released. */
   release(row: Row): void {
     const page = this.#page(row);
     if (isFull(page)) this.#open.push(row >>> PAGE_BITS);
@@ -109,7 +112,7 @@ export class RecordRows implements ValueOwners {
     this.#spare = page;
   }
 
-  /** Writes a record. The previous value belongs to an event, or was released. */
+  /** Writes a record into the row. The row's previous value must have been handed to a history event or released. */
   write(row: Row, record: KvRecord, hash: Lanes, lastEvent: number): void {
     const { fields, blocks } = this.#page(row);
     const at = slot(row) * ROW_BYTES;
@@ -129,14 +132,14 @@ export class RecordRows implements ValueOwners {
     blocks[slot(row)] = moveValue(fields, slot(row) * ROW_BYTES, this.#values, this.blockOf(row), value);
   }
 
-  /** Returns the value for a single read. Values that are read often return to memory. */
+  /** Returns the row's value for a point read. Occasionally moves a value from disk to memory, so hot values return. */
   recall(row: Row): Bytes {
     const value = this.value(row);
     if (this.#values.comesBack(this.blockOf(row))) this.moveValue(row, value);
     return value;
   }
 
-  /** The caller knows the key, which is not stored as bytes. */
+  /** Returns the row as a record. The caller passes `key`, because rows store their key only as a string. */
   read(row: Row, key: Bytes, value: Bytes = this.value(row)): KvRecord {
     return readRecord(this.#page(row).fields, slot(row) * ROW_BYTES, key, value);
   }

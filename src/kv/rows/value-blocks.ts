@@ -1,6 +1,6 @@
 /**
- * The values of records and of history, packed into blocks in the order in which they came. Above the memory budget,
- * the oldest blocks are stored outside:
+ * Stores the values of records and of history, packed into blocks in the order of arrival. When the memory budget is
+ * exceeded, the oldest blocks are moved to disk and become cold:
  *
  *   cold ── cold ── … ── oldest in memory ── … ── newest ── open
  *                   └─────────────── budget ──────────────────┘
@@ -8,8 +8,8 @@
  * A value keeps its place, a block and an offset, when its block leaves memory. Reading does not bring a block back, so
  * a scan cannot displace other values. `RecordRows.recall` brings back single values.
  *
- * Each value has one owner, a row or an event, which releases it. A block is freed with its last value. Until then,
- * released values take up space in it; `ValuePacking` moves the others out.
+ * Each value has one owner, a record's row or a history event, which must release it. A block is freed when its last
+ * value is released. Until then released values waste space in the block; `ValuePacking` moves the live values out.
  */
 import { invariant } from '../contract/assert.ts';
 import type { ColdBlock, ColdBlocks, StateMemory } from './cold-blocks.ts';
@@ -17,7 +17,7 @@ import type { Bytes } from '../contract/operation.ts';
 
 export type BlockNumber = number;
 
-/** The block of an empty value. */
+/** The block number of an empty value, which is not stored anywhere. */
 export const NO_BLOCK: BlockNumber = 0;
 
 export interface ValuePlace {
@@ -28,9 +28,9 @@ export interface ValuePlace {
 interface Block {
   readonly bytes: number;
   liveBytes: number;
-  /** Used bytes from its start. The rest is undefined and never written anywhere. */
+  /** Number of bytes in use from the start of the block. The rest is uninitialized and never written to disk. */
   filledBytes: number;
-  /** Null if the block is outside of memory. */
+  /** The block's bytes; null if the block was moved to disk. */
   content: ArrayBufferLike | null;
   cold: ColdBlock;
 }
@@ -38,33 +38,34 @@ interface Block {
 export interface ValueStatus {
   /** Size of the blocks in memory, including released values. */
   readonly memoryBytes: number;
-  /** Size of the blocks outside. */
+  /** Total size of the blocks that were moved to disk, in bytes. */
   readonly coldBytes: number;
-  /** Reads since the start that found their value in memory, and those that did not. */
+  /** Number of value reads since startup that were served from memory; `coldReads` counts those from disk. */
   readonly memoryReads: number;
   readonly coldReads: number;
 }
 
 /**
- * How much of a value an answer needs. `length` is for answers that nobody on this node waits for: whether an answer is
- * too large must be the same on every node, and this avoids reading the disk.
+ * How much of a value a reply needs. `length` is for replies that no client of this node waits for. The lengths decide
+ * whether a reply is too large, which all nodes must agree on, and they are known without reading the disk.
  */
 export type ValueWanted = 'value' | 'length' | 'nothing';
 
 const NOWHERE: ValuePlace = { block: NO_BLOCK, offset: 0 };
 const NOTHING: Bytes = new Uint8Array(0);
 const NOT_COLD: ColdBlock = -1;
-/** Larger values get a block of their own. Otherwise shared blocks would often stay half empty. */
-const SHARED_PART = 1 / 4;
-/** If there is no space outside, it is asked for again after this many blocks. */
-const BLOCKS_BETWEEN_TRIES = 64;
-/** Released values may always take up this many blocks. */
-const BLOCKS_WASTED = 4;
-/** After a search for sparse blocks without result, this share of all values has to be released before the next one. */
-const GONE_SINCE_IN_VAIN = 1 / 8;
 /**
- * One in this many single reads of a value outside brings it back to memory, so values that are read often return soon.
+ * A value that does not fit in the open block gets a block of its own if it exceeds this fraction of the block size.
+ * Otherwise shared blocks would often stay half empty.
  */
+const SHARED_PART = 1 / 4;
+/** When the disk has no space for a block, the next attempt is made after memory has grown by this many blocks. */
+const BLOCKS_BETWEEN_TRIES = 64;
+/** Number of blocks of wasted space that is always tolerated before values are repacked. */
+const BLOCKS_WASTED = 4;
+/** After a search that found no sparse block, this fraction of all stored bytes must be released before the next. */
+const GONE_SINCE_IN_VAIN = 1 / 8;
+/** One in this many point reads from disk moves its value back into memory, so frequently read values return soon. */
 const ASKED_TO_COME_BACK = 8;
 
 export class ValueBlocks {
@@ -73,7 +74,7 @@ export class ValueBlocks {
   readonly #budgetBytes: number;
   readonly #blocks: (Block | null)[] = [null];
   readonly #released: BlockNumber[] = [];
-  /** Oldest first, without the open one. */
+  /** The blocks in memory, oldest first, except the block that is being filled. */
   readonly #inMemory = new Set<BlockNumber>();
   #open: Block = newBlock(0);
   #openNumber: BlockNumber = NO_BLOCK;
@@ -88,9 +89,9 @@ export class ValueBlocks {
   #coldReads = 0;
   #coldReadBytes = 0;
   #askedFor = 0;
-  /** Never written to, so it takes hardly any memory. */
+  /** Zero bytes that `blank` returns slices of. The buffer is never written to, so it takes hardly any real memory. */
   #blank = NOTHING;
-  /** Above the budget only while there is no space outside. */
+  /** Memory use above which blocks are moved to disk. Equal to the budget, but higher after the disk was full. */
   #spillAboveBytes: number;
 
   constructor({ blockBytes, beyond }: StateMemory) {
@@ -109,7 +110,7 @@ export class ValueBlocks {
     };
   }
 
-  /** Copies the value, so that its source need not be kept. The caller becomes the owner. */
+  /** Stores a copy of the value and returns its location. The caller owns the stored value and must release it. */
   add(value: Bytes): ValuePlace {
     const { length } = value;
     if (length === 0) return NOWHERE;
@@ -140,7 +141,7 @@ export class ValueBlocks {
     const [full, number] = [this.#open, this.#openNumber];
     full.filledBytes = this.#filled;
     this.#open = newBlock(this.#blockBytes);
-    // Filling it with zeros would cost as much as everything else that is done for a value.
+    // Leave the block uninitialized: zeroing it would cost as much as all other work for its values.
     this.#openContent = Buffer.allocUnsafeSlow(this.#blockBytes);
     this.#open.content = this.#openContent.buffer;
     this.#openNumber = this.#place(this.#open);
@@ -158,7 +159,10 @@ export class ValueBlocks {
     return number;
   }
 
-  /** Moves out at most twice what was added. So no single call has to make up for a time without space outside. */
+  /**
+   * Moves the oldest blocks to disk while memory exceeds the budget. Stops after twice `addedBytes`, so that no single
+   * call has to clear the whole backlog after the disk was full.
+   */
   #makeRoom(addedBytes: number): void {
     const cold = this.#cold;
     if (cold === null || this.#memoryBytes <= this.#spillAboveBytes) return;
@@ -180,7 +184,7 @@ export class ValueBlocks {
     }
   }
 
-  /** The result must not be changed. */
+  /** Returns a value's bytes, from memory or disk. The caller must not modify them: they may be a view of the block. */
   read(number: BlockNumber, offset: number, length: number): Bytes {
     if (length === 0) return new Uint8Array(0);
     const { content, cold } = this.#find(number);
@@ -200,7 +204,7 @@ export class ValueBlocks {
     return this.#blank.subarray(0, length);
   }
 
-  /** Bytes read from outside since the start. Each read allocates memory. */
+  /** Bytes of values read from disk since startup. Each such read allocates a copy. */
   get coldReadBytes(): number {
     return this.#coldReadBytes;
   }
@@ -209,14 +213,14 @@ export class ValueBlocks {
     return number !== NO_BLOCK && this.#find(number).content === null;
   }
 
-  /** Called for a single read of a value. Returns whether its owner should move it to memory. */
+  /** Counts a point read of a value in this block. Returns whether the owner should move the value back into memory. */
   comesBack(number: BlockNumber): boolean {
     if (!this.isCold(number)) return false;
     this.#askedFor += 1;
     return this.#askedFor % ASKED_TO_COME_BACK === 0;
   }
 
-  /** Called by the owner of the value. */
+  /** Releases a value of `length` bytes, and frees its block if no live value remains. Only the owner may call this. */
   release(number: BlockNumber, length: number): void {
     if (length === 0) return;
     const block = this.#find(number);
@@ -238,13 +242,13 @@ export class ValueBlocks {
     this.#released.push(number);
   }
 
-  /** Whether more than half of all blocks consists of released values and moving others may help. */
+  /** Whether repacking is worthwhile: over half of the block space is wasted, and no recent search was fruitless. */
   get isWasteful(): boolean {
     const isHalfGone = this.#allBytes > 2 * this.#liveBytes + BLOCKS_WASTED * this.#blockBytes;
     return isHalfGone && this.#releasedBytes >= this.#restsUntilReleased;
   }
 
-  /** No value is in a sparse block. */
+  /** Records that a search found no value in a sparse block, and pauses repacking until more values are released. */
   lookedInVain(): void {
     this.#restsUntilReleased = this.#releasedBytes + this.#allBytes * GONE_SINCE_IN_VAIN;
   }
@@ -260,7 +264,7 @@ export class ValueBlocks {
     return 2 * liveBytes < bytes;
   }
 
-  /** Not used afterwards. */
+  /** Frees the blocks on disk. This object must not be used afterwards. */
   close(): void {
     this.#cold?.close();
   }

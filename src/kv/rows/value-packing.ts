@@ -1,13 +1,13 @@
 /**
- * Moves values out of blocks that mostly consist of released values, if there are many such blocks. Otherwise a small
- * value that shared a block with large ones would keep two hundred times its size.
+ * Moves live values out of blocks that mostly consist of released values, when much space is wasted. Otherwise one
+ * small value could keep a block of two hundred times its size allocated.
  */
 import type { BlockNumber, ValueBlocks } from './value-blocks.ts';
 
-/** A table whose rows or events may own a value, by number. */
+/** A table of numbered items, record rows or history events, each of which may own a value. */
 export interface ValueOwners {
   readonly front: number;
-  /** The number after the last one. */
+  /** One more than the highest item number. */
   readonly next: number;
   blockOf(number: number): BlockNumber;
   /** Moves the value to the newest block. */
@@ -21,10 +21,10 @@ const COLD_MOVE_COST = 600;
 export class ValuePacking {
   readonly #values: ValueBlocks;
   readonly #tables: readonly ValueOwners[];
-  /** Where the search continues: the table and the number in it. */
+  /** The index of the table in which the search continues. `#hand` is the item number within that table. */
   #table = 0;
   #hand = 0;
-  /** Examined owners since a value was last moved. */
+  /** Number of rows and events examined since a value was last moved. */
   #looksInVain = 0;
 
   constructor(values: ValueBlocks, tables: readonly ValueOwners[]) {
@@ -32,7 +32,7 @@ export class ValuePacking {
     this.#tables = tables;
   }
 
-  /** `costMax`: number of owners to examine, some 10 ns each. */
+  /** Continues repacking. `costMax` limits the work, in units of examining one row or event (about 10 ns). */
   advance(costMax: number): void {
     if (!this.#values.isWasteful) return;
     const owners = this.#tables.reduce((sum, { front, next }) => sum + next - front, 0);
@@ -51,7 +51,7 @@ export class ValuePacking {
     }
   }
 
-  /** Goes to the next owner. Null at the end of a table; the next step begins the next table. */
+  /** Advances to the next row or event and returns its table. Returns null once when it moves on to the next table. */
   #step(): ValueOwners | null {
     const table = this.#tables[this.#table];
     this.#hand = Math.max(this.#hand + 1, table?.front ?? 0);

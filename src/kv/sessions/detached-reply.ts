@@ -1,6 +1,6 @@
 /**
- * Copies the bytes of a reply. Its keys and values are slices of the log's blocks, so keeping the reply would keep
- * blocks that are a thousand times as large.
+ * Returns a reply with its own copies of all keys and values. The originals are slices of shared blocks, so storing the
+ * reply in a session would retain blocks that are a thousand times as large.
  */
 import type {
   Bytes,
@@ -93,8 +93,8 @@ function ofRecord(record: KvRecord | null): KvRecord | null {
 }
 
 /**
- * All records share one buffer, since they are freed together. For a hundred thousand small records this takes 35 ms
- * instead of 150.
+ * Copies the keys and values of the records into one shared buffer, since they are freed together. For a hundred
+ * thousand small records this takes 35 ms, compared with 150 ms for separate buffers.
  */
 function allPresent(records: readonly KvRecord[]): readonly KvRecord[] {
   const room = new Uint8Array(records.reduce((sum, { key, value }) => sum + key.length + value.length, 0));

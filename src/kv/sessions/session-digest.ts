@@ -1,6 +1,6 @@
 /**
- * The digest of all sessions and their replies. It is rarely read, and most replies are dropped before that. So hashes
- * are computed late, and short-lived replies are never hashed.
+ * The digest of all sessions and their stored replies. The digest is rarely read, and most replies are dropped before
+ * that. So hashing is lazy: a new or changed item is only marked as open, and short-lived replies are never hashed.
  *
  *   keep        open ──▶ hashed, when somebody asks or too many are open
  *   forget      open: nothing to take back    hashed: subtracted
@@ -11,28 +11,28 @@ import { ReplyBytes } from '../digest/reply-bytes.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type SessionFields, SessionHasher } from '../digest/state-hash.ts';
 
-/** The state of a member is stored in the member, since a map would cost as much as the hashes. */
+/** The hashing state of a session or reply. It is kept in the object itself; a map would cost as much as hashing. */
 interface Member {
-  /** The hash that the sum contains; null if the member is not in it. */
+  /** This item's hash as it was added to the digest; null if the item is not in the digest. */
   hash: Lanes | null;
-  /** Whether it has to be hashed (again). */
+  /** True if this item is new or has changed, so that it must be hashed before the digest is read. */
   isOpen: boolean;
 }
 
 export type SessionMember = SessionFields & Member;
 
-/** `reply` null: the request was resolved as one that never takes effect. */
+/** A stored reply. `reply` is null if `resolve` has decided that the request never takes effect. */
 export interface ReplyFields extends Member {
   readonly session: bigint;
   readonly sequence: number;
   readonly reply: Reply | null;
-  /** Approximate size of the reply. */
+  /** Approximate size of the reply, in bytes. */
   readonly bytes: number;
 }
 
 /**
- * When there are twice as many open members as after the last clean-up, those that are no longer open are removed from
- * the list. If that leaves this many, they are hashed at once, which takes a millisecond or two.
+ * Maximum number of sessions and replies that wait to be hashed. Whenever the waiting lists have doubled, dropped items
+ * are removed from them. If more than this many remain, all are hashed, which takes a millisecond or two.
  */
 const OPEN_MAX = 2_048;
 const OPEN_BYTES_MAX = 1 << 20;

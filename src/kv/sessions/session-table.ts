@@ -4,8 +4,8 @@
  *
  *   sessions                   10,000; of one caller at most as many as are free (caller-shares.ts)
  *   replies of a session       sequences up to 1,024 above the last acknowledged one
- *   bytes of a session         1 MiB while its caller has fewer bytes than are free; 26 KiB, which is its share, in any case
- *   bytes of all together      256 MiB, and the shares: 510 MiB
+ *   bytes of a session         1 MiB while its caller has fewer bytes than are free; always at least 26 KiB
+ *   bytes of all together      256 MiB, plus those 26 KiB for each session: 510 MiB
  *
  * When a session is full, a further request is refused before it is executed, unless it is the first one that is not
  * acknowledged. So a session may exceed the limit by two replies. Replies are always kept as a whole. Their values are
@@ -26,7 +26,7 @@ import { type ReplyFields, SessionDigest, type SessionMember } from './session-d
 import type { SetDigest } from '../digest/set-digest.ts';
 import type { TableRows } from '../contract/state-row.ts';
 
-/** The same on every node, because a refusal is a part of the answer. */
+/** Limits of the session table. They must be the same on every node, because they decide which requests are refused. */
 export interface SessionLimits {
   readonly sessionsMax: number;
   readonly unacknowledgedMax: number;
@@ -42,21 +42,21 @@ export const SESSION_LIMITS: SessionLimits = {
 };
 
 /**
- * The longest time without renewal. Ten times what the SDK uses. A session has to survive a failover and a pause of its
- * client; one that a client leaves behind takes up space for this time.
+ * Upper limit for a session's time to live, in milliseconds; ten times what the SDK uses. A session must survive a
+ * failover and a pause of its client, but an abandoned session occupies the table for this long.
  */
 export const SESSION_TTL_MS_MAX = 600_000;
 
 export interface Session {
-  /** Only its client knows it (session-operation.ts). */
+  /** The session's secret id, which only its client is told (session-operation.ts). */
   readonly id: bigint;
   readonly number: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
   readonly acknowledgedThrough: number;
-  /** The rows of the caller that opened it. */
+  /** The quota record of the caller that opened the session. */
   readonly owner: Readonly<Share>;
-  /** Size of the replies that it keeps. */
+  /** Total size of the session's stored replies, in bytes. */
   readonly bytes: number;
   readonly answered: Pick<PassingMap<Answered>, 'get' | 'size'>;
 }
@@ -65,7 +65,7 @@ interface NewSession extends Pick<Session, 'id' | 'number' | 'ttlMs' | 'deadline
   readonly caller: Caller;
 }
 
-/** `reply` null: the request was resolved as one that never takes effect. */
+/** The stored outcome of a request. `reply` is null if `resolve` has decided that the request never takes effect. */
 export interface Answered {
   readonly reply: Reply | null;
 }
@@ -78,7 +78,7 @@ interface Row extends Session, SessionMember, Capturable {
   readonly answered: PassingMap<ReplyFields>;
 }
 
-/** Approximate memory of a reply beside its bytes. */
+/** Approximate memory overhead of one stored reply, in bytes, in addition to its encoded size. */
 const REPLY_CHARGE_BYTES = 256;
 const PLAIN_PUT_BYTES = bytesOf({ type: 'put', revision: 1, previous: null } satisfies Reply);
 const EMPTY_RECORD_BYTES = bytesOf({
@@ -102,9 +102,7 @@ export class SessionTable {
   readonly #emptied = new EmptiedMaps();
   readonly #limits: SessionLimits;
   readonly #replyBytes = new ReplyBytes();
-  /**
-   * The session that was found last, since requests for one session often follow each other and a bigint is a slow key.
-   */
+  /** Cache of the last session looked up. Consecutive requests often share a session, and bigint map keys are slow. */
   #last: Row | undefined;
   #allBytes = 0;
 
@@ -135,7 +133,7 @@ export class SessionTable {
     return this.#numbered.get(number) ?? null;
   }
 
-  /** Id and number must be free. */
+  /** Adds a session. Its id and its number must not be in use. */
   open({ id, number, ttlMs, deadlineMs, caller }: NewSession): void {
     const row: Row = {
       id,
@@ -157,13 +155,13 @@ export class SessionTable {
     this.#digest.changed(row);
   }
 
-  /** Returns whether there was one. */
+  /** Removes a session and its replies. Returns whether the session existed. */
   close(id: bigint): boolean {
     const row = this.#find(id);
     if (row === undefined) return false;
     this.captured.changes(row);
     for (const kept of row.answered.values()) this.#digest.forgotten(kept);
-    // `EmptiedMaps` may still refer to the map, which would keep the replies in memory.
+    // Clear the map explicitly: `EmptiedMaps` may still refer to it, which would keep the replies in memory.
     row.answered.clear();
     this.#digest.closed(row);
     this.#countBytes(row, -row.bytes);
@@ -190,7 +188,8 @@ export class SessionTable {
     const row = this.#find(id);
     if (row === undefined || through <= row.acknowledgedThrough) return;
     this.captured.changes(row);
-    // All kept replies are within the window, so this loop is short, however far the client jumps.
+    // No reply is stored more than `unacknowledgedMax` above the last acknowledgement, so stop there even if `through`
+    // is far ahead.
     const last = Math.min(through, row.acknowledgedThrough + this.#limits.unacknowledgedMax);
     for (let sequence = row.acknowledgedThrough + 1; sequence <= last; sequence += 1) {
       this.#forget(row, sequence);
@@ -199,17 +198,18 @@ export class SessionTable {
     this.#digest.changed(row);
   }
 
-  /** Whether a reply with this sequence can be kept. */
+  /** Whether `sequence` is at most `unacknowledgedMax` above the session's last acknowledged sequence. */
   isWithin(id: bigint, sequence: number): boolean {
     const through = this.#find(id)?.acknowledgedThrough ?? 0;
     return sequence <= through + this.#limits.unacknowledgedMax;
   }
 
-  /** Whether another reply may be kept. `weight` is that of the caller. */
+  /** Whether the session may store a reply for `sequence`. `weight` is the caller's quota weight. */
   hasRoom(id: bigint, sequence: number, weight: number): boolean {
     const row = this.#find(id);
     if (row === undefined || !this.isWithin(id, sequence)) return false;
-    // Until this request is settled, no other reply can be acknowledged to make room.
+    // Always admit the oldest unacknowledged sequence. Acknowledgements are cumulative, so until this request has its
+    // reply, the client cannot acknowledge later replies to make room.
     if (sequence === row.acknowledgedThrough + 1) return true;
     const { sessionsMax, sessionBytesMax, allBytesMax } = this.#limits;
     const isWithinShare = row.owner.bytes < weight * (allBytesMax - this.#allBytes);
@@ -229,7 +229,7 @@ export class SessionTable {
     this.#digest.kept(kept);
   }
 
-  /** Returns at most `max` numbers above `after`, in order. */
+  /** Returns at most `max` session numbers above `after`, in order. */
   numbersAfter(after: bigint | null, max: number): bigint[] {
     return this.#order.after(after, max);
   }
@@ -255,11 +255,11 @@ export class SessionTable {
   }
 
   #bytesOf(reply: Reply | null): number {
-    // Most replies are of this kind and have the same size.
+    // Use the precomputed size for a put without a previous record, the most common reply.
     if (reply?.type === 'put' && reply.previous === null) return PLAIN_PUT_BYTES;
     const previous = reply?.type === 'delete' ? reply.previous : [];
     this.#replyBytes.write(reply?.type === 'delete' ? { ...reply, previous: [] } : reply);
-    // Avoids encoding a hundred thousand records, which takes half a second.
+    // Compute the size of deleted records from their lengths: encoding a hundred thousand would take half a second.
     return previous.reduce(
       (bytes, { key, value }) => bytes + EMPTY_RECORD_BYTES + key.length + value.length,
       this.#replyBytes.length,

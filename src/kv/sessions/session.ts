@@ -20,8 +20,8 @@ import { type Session, SESSION_TTL_MS_MAX, type SessionTable } from './session-t
 type SessionState = StateWith<{ readonly sessions: SessionTable }>;
 
 /**
- * Returns the reply to a request that was executed before, or a failure if that reply was dropped. Null: execute it now
- * and keep its reply.
+ * Deduplicates a request of a session. Returns the stored reply if the request was executed before, or a failure if the
+ * session refuses it. Null means that the caller must execute the request and store its reply.
  */
 export function answeredBefore(state: SessionState, request: Request): Reply | null {
   const { session: id, sequence } = request;
@@ -41,7 +41,7 @@ export function answeredBefore(state: SessionState, request: Request): Reply | n
   return null;
 }
 
-/** Returns the session with this id if it belongs to the caller. */
+/** Returns the session with this id, or a failure if it does not exist or belongs to another caller. */
 function ownSession({ tables, caller, isConfined }: SessionState, id: bigint): Session | SessionFailure {
   const session = tables.sessions.find(id);
   if (session === null) return { code: 'SESSION_EXPIRED' };
@@ -88,13 +88,16 @@ function open(state: SessionState, wantedMs: number, secret: bigint): Reply {
     sessions.numbered(made) !== null || sessions.find(made ^ secret) !== null || made === secret;
   const number = state.madeId(isTaken);
   const id = number ^ secret;
-  // The leader refuses a longer time before it enters the log. This limit holds in any case.
+  // Cap the time to live as a safeguard; the leader already refuses longer times before they enter the log.
   const ttlMs = Math.min(wantedMs, SESSION_TTL_MS_MAX);
   sessions.open({ id, number, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, caller: state.caller });
   return { type: 'sessionOpen', revision: state.revision, session: id };
 }
 
-/** By its number, which anybody may know, only the same caller can close it, which includes the same address. */
+/**
+ * Closes a session by its secret id or its public number. Any client can list the numbers, so closing by number
+ * requires exactly the caller that opened the session, even for a caller that is identified by its address.
+ */
 function close(state: SessionState, idOrNumber: bigint): Reply {
   const { sessions } = state.tables;
   const { revision, caller, isConfined } = state;
@@ -107,7 +110,10 @@ function close(state: SessionState, idOrNumber: bigint): Reply {
   return { type: 'sessionClose', revision, closed: false };
 }
 
-/** A session whose deadline has passed continues if its renewal is applied before its end. */
+/**
+ * Extends a session and returns its time to live in milliseconds; 0 if the caller has no such session. This also works
+ * after the deadline, as long as no `sessionExpire` has ended the session.
+ */
 function renew(state: SessionState, id: bigint): number {
   const session = ownSession(state, id);
   if ('code' in session) return 0;
@@ -115,7 +121,7 @@ function renew(state: SessionState, id: bigint): number {
   return session.ttlMs;
 }
 
-/** Ends sessions. The leader chose them by an earlier state, so those that were renewed since are skipped. */
+/** Ends the expired sessions among `ids`. Skips sessions that were renewed after the leader proposed the expiry. */
 function expire(state: SessionState, ids: readonly bigint[], term: number): bigint[] {
   if (term !== state.term) return [];
   const { sessions } = state.tables;
@@ -135,8 +141,8 @@ function resolve(state: SessionState, id: bigint, sequence: number): Reply {
   }
   const answered = session.answered.get(sequence);
   if (answered === undefined) {
-    // The mark of a request that never takes effect is small and always fits. A client that asks is about to
-    // acknowledge it.
+    // Store a null reply, so that the request is refused if it arrives later. Check only the sequence window, not the
+    // byte limits: a null reply is small, and the client will acknowledge it soon.
     if (!sessions.isWithin(id, sequence)) {
       return refuse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }
@@ -157,7 +163,7 @@ export function answerSessionQuery(
   { pageRecordsMax }: PageLimits,
 ): SessionResult {
   const max = limit === 0 ? pageRecordsMax : Math.min(limit, pageRecordsMax);
-  // One more than the page holds shows whether the list continues.
+  // Fetch one number more than the page holds, to find out whether the list continues.
   const numbers = sessions.numbersAfter(after, max + 1);
   const found = numbers.slice(0, max).map((number) => sessions.numbered(number));
   const infos = found.filter((session) => session !== null).map((session) => infoOf(session, clusterTimeMs));

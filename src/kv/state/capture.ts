@@ -18,18 +18,18 @@ export interface StateCapture {
   /** The digest of the captured state, and of the state that is built from its rows. */
   readonly digest: string;
   /**
-   * Returns every row once, in pages that may be empty. The state may change between two pages. `costMax`: size of a
-   * page, as counted by `RowPage`; the default takes less than half a millisecond.
+   * Yields every row once, in pages that may be empty. Entries may be applied between two pages. `costMax` limits the
+   * work per page, as `RowPage` counts it; with the default a page takes less than half a millisecond.
    */
   pages(costMax?: number): IterableIterator<readonly StateRow[]>;
-  /** Must be called at the end. Until then, history that was not read yet is kept. */
+  /** Ends the capture and must always be called. Until then, history that the capture has not read cannot be freed. */
   release(): void;
 }
 
-/** Steps of an unfinished entry that take as long as a page. */
+/** Number of steps of a partly executed entry that take about as long as producing one page of rows. */
 const STEPS_PER_PAGE = 256;
 
-/** In the order in which they are restored. */
+/** The pages of rows of each table. Tables are captured in the order in which they must be restored. */
 type CapturedTables = { readonly [K in keyof Tables]: Iterable<readonly TableRows[K][]> };
 
 export class Capture implements StateCapture {
@@ -41,7 +41,7 @@ export class Capture implements StateCapture {
   readonly #tables: Tables;
   readonly #unfinished: Unfinished;
   readonly #past: CapturedPast;
-  /** There are few, so they are copied at once. */
+  /** A copy of all fences, made when the capture begins. There are too few fences to need copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
   #isGiven = false;
   #isReleased = false;

@@ -1,7 +1,7 @@
 /**
- * Returns records and history as they were when a snapshot began, while both change: first the records right before the
- * oldest readable revision, then the events since. History is kept meanwhile, so every earlier record can be found.
- * Events that were returned may be removed, since later events contain what they did.
+ * Reads records and history as they were when a snapshot began, while both keep changing: first the records just before
+ * the oldest readable revision, then the events since. History is held meanwhile, so that every old record can be
+ * found. An event may be freed once it was returned, because its result is stored in the key's next event.
  *
  *   floor F    events of F … present | events since
  *              start   given ▲       | boundary
@@ -37,10 +37,10 @@ export class CapturedPast {
     history.hold(this.#start, this.#chains);
   }
 
-  /** In key order. */
+  /** Yields, in key order and in pages, the records as they were just before the oldest readable revision. */
   *records(costMax: number): Generator<readonly TableRows['records'][]> {
     yield* this.#chains.link();
-    // If history reaches back to the empty store, its events are enough.
+    // If history was never compacted, no records are needed: replaying its events rebuilds them all.
     if (this.#isWholeHistory) return;
     const page = new RowPage<TableRows['records']>(costMax);
     let from = '';
@@ -58,7 +58,7 @@ export class CapturedPast {
     yield page.take();
   }
 
-  /** Every key that existed then exists now, or is in the list of deleted keys. */
+  /** Returns the next keys from `start` on, both current and deleted. They include every key of the captured state. */
   #keysFrom(start: string): string[] {
     const range = { start, end: null };
     const present = this.#records.keys(range, false, PAGE_KEYS);
@@ -66,7 +66,7 @@ export class CapturedPast {
     return gone.length === 0 ? present : [...present, ...gone].toSorted().slice(0, PAGE_KEYS);
   }
 
-  /** Returns the record before the first event of the key; null if there was none. */
+  /** Returns the key's record as it was before the first captured event; null if the key did not exist then. */
   #recordBefore(text: string): KvRecord | null {
     const key = textBytes(text);
     const last = this.#records.lastEventBefore(this.#boundary, text);
@@ -74,7 +74,7 @@ export class CapturedPast {
     return this.#history.events.before(this.#chains.first(last), key);
   }
 
-  /** Called after `records`. */
+  /** Yields the captured history events in order, in pages. Call it after `records` has finished. */
   *events(costMax: number): Generator<readonly TableRows['history'][]> {
     const page = new RowPage<TableRows['history']>(costMax);
     for (let event = this.#start; event < this.#boundary; event++) {
@@ -86,7 +86,10 @@ export class CapturedPast {
     yield page.take();
   }
 
-  /** An event contains the record before it. The record after it is found in the next event of the key. */
+  /**
+   * Returns the snapshot row for an event. An event stores only the old record, so the new record is taken from the
+   * key's next event, or from the current state.
+   */
   #eventRow(event: EventNumber): TableRows['history'] {
     const { events } = this.#history;
     const revision = events.revision(event);

@@ -1,6 +1,7 @@
 /**
- * Makes the state of a restored cluster. The old cluster may have continued after the backup, and no number of it may
- * return with another meaning. So numbers continue from a higher value that it cannot have reached:
+ * Prepares the state of a cluster that is restored from a backup. The old cluster may have kept running after the
+ * backup, and none of its revisions or ids may reappear with another meaning. So both counters skip ahead, further than
+ * the old cluster can have got:
  *
  *   revisions   by 10^12    four months of 100,000 changes a second; 9,000 restores, each of the one before
  *   entries     by 10^10    ids of leases and sessions are made of them; four months of 1,000 a second; 800 restores
@@ -14,7 +15,7 @@ import type { State } from './state.ts';
 
 export const REVISIONS_SKIPPED = 1_000_000_000_000;
 export const ENTRIES_SKIPPED = 10_000_000_000;
-/** Ids have 63 bits, of which 20 are for the ordinal (`State.madeId`). */
+/** Limit for log indexes: generated ids have 63 bits, of which 20 are not available for the index (`State.madeId`). */
 const INDEX_MAX = 2 ** 43;
 
 export function beginNewCluster(state: State): void {

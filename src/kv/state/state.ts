@@ -32,11 +32,11 @@ interface Table {
 
 export class State extends Progress {
   readonly tables: Tables;
-  /** Where values are stored is not replicated. */
+  /** Stores the bytes of all values. Which of them are in memory or on disk differs between nodes. */
   readonly values: ValueBlocks;
-  /** Helps the leader to decide about history. Not replicated. */
+  /** Records when revisions were reached, so that a leader can compact history by age. Not replicated. */
   readonly times = new RevisionTimes();
-  /** The rest of the last entry. Finished before the next entry, and before the state is read. */
+  /** The unexecuted part of the last entry. It is finished before the next entry and before the state is read. */
   readonly unfinished = new Unfinished();
 
   constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: StateMemory = ALL_IN_MEMORY) {
@@ -50,13 +50,13 @@ export class State extends Progress {
     this.times.passed(this.clusterTimeMs, this.revision);
   }
 
-  /** Returns what reads need. */
+  /** Returns the tables and the revision that reads need. `wanted` is how much of each value they return. */
   view(wanted: ValueWanted = 'value'): Past {
     const { records, history } = this.tables;
     return { records, history, revision: this.revision, wanted };
   }
 
-  /** Call this after an operation has begun and before its first change. */
+  /** Returns a point to roll back to. Call this after an operation has begun and before its first change. */
   savepoint(): Savepoint {
     invariant(!this.hasChanged, 'a savepoint stands before the first change');
     return this.tables.history.savepoint();
@@ -67,7 +67,7 @@ export class State extends Progress {
     this.takeBackRevision();
   }
 
-  /** The index is not part of the digest: entries that change nothing leave it as it is. */
+  /** Returns the hash of the state. It omits the applied index, so entries that change nothing keep the digest. */
   digest(): string {
     const all = new SetDigest();
     const tables: readonly Table[] = Object.values(this.tables);

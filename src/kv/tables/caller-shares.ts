@@ -17,13 +17,13 @@ import type { Lanes } from '../digest/murmur128.ts';
 import type { QuotaFailure } from '../contract/operation.ts';
 import { hashCaller } from '../digest/state-hash.ts';
 
-/** The rows of one caller. Each row refers to it. */
+/** The quota record of one caller in one table: how much the caller uses. Each of its rows refers to this record. */
 export interface Share {
   readonly caller: Caller;
   /** Hash of the caller's name, for the digest of each row. */
   readonly hash: Lanes;
   rows: number;
-  /** Size of what the rows keep, in tables that count it. */
+  /** Bytes stored by the caller's rows. Only the session table counts them, for stored replies. */
   bytes: number;
 }
 
@@ -76,7 +76,7 @@ export class CallerShares {
     if (share.rows === 0) this.#shares.delete(share.caller);
   }
 
-  /** Examines all callers. */
+  /** How full the table is, and which caller has the most rows. Takes time proportional to the number of callers. */
   get use(): TableUse {
     let largest: TableUse['largest'] = null;
     for (const { caller, rows } of this.#shares.values()) {

@@ -13,7 +13,7 @@
 import { RowPage } from './row-page.ts';
 
 export interface Capturable {
-  /** The number of the last capture that has returned the row, or that is older than the row. */
+  /** The number of the last capture that has taken this row, or that began before the row was added. */
   capture: number;
 }
 
@@ -24,13 +24,13 @@ export class CapturedRows<Row extends Capturable, Told> {
   #isOpen = false;
   #aside: (readonly Told[])[] = [];
 
-  /** `told`: returns a row as plain data. */
+  /** `told` converts a table row into its snapshot rows. */
   constructor(table: ReadonlyMap<bigint, Row>, told: (row: Row) => readonly Told[]) {
     this.#table = table;
     this.#told = told;
   }
 
-  /** The number for a row that is added now. */
+  /** The number of the latest capture. A new row must store it, so that a capture in progress skips that row. */
   get capture(): number {
     return this.#capture;
   }
@@ -55,10 +55,10 @@ export class CapturedRows<Row extends Capturable, Told> {
     return this.#told(row);
   }
 
-  /** Returns the rows once, between `begin` and `end`. Pages may be empty. */
+  /** Yields the captured rows in pages, which may be empty. Call it once, between `begin` and `end`. */
   *pages(costMax: number): Generator<readonly Told[]> {
     const page = new RowPage<Told>(costMax);
-    // A Map may change during the loop: removed rows are skipped, and added ones come last.
+    // The table may change while this generator is paused. A Map iterator skips removed rows and visits new rows last.
     for (const row of this.#table.values()) {
       if (row.capture === this.#capture) page.add(null);
       else for (const told of this.#take(row)) page.add(told);

@@ -1,7 +1,7 @@
 /**
- * Finds the next deadline: a binary heap in the order of (deadline, id). When a deadline moves, its old entry stays in
- * the heap. It is skipped when it comes up, and such entries are removed when they are more than half. So a renewal,
- * the most frequent change, costs one push.
+ * Finds the next deadline: a binary min-heap ordered by (deadline, id). When a deadline changes, the stale entry stays
+ * in the heap and is skipped when it reaches the top. The heap is rebuilt when over half of its entries are stale. So a
+ * renewal, the most frequent change, costs one push.
  */
 import { invariant } from '../contract/assert.ts';
 
@@ -32,7 +32,7 @@ export class Deadlines {
     this.#deadlineOf.delete(id);
   }
 
-  /** Returns the id with the earliest deadline; of equal ones the smallest. */
+  /** Returns the id with the earliest deadline, the smallest id in a tie; null if there are no deadlines. */
   first(): bigint | null {
     for (;;) {
       const entry = this.#heap[0];
@@ -49,7 +49,7 @@ export class Deadlines {
       const id = this.first();
       const entry = this.#heap[0];
       if (id === null || entry === undefined || entry.deadlineMs > timeMs) break;
-      // A deadline that moved away and back is in the heap twice.
+      // Call `takes` only once per id: a deadline that was changed and then changed back is in the heap twice.
       if (!found.has(id) && !takes(id)) break;
       found.set(id, entry);
       this.#pop();
@@ -64,7 +64,7 @@ export class Deadlines {
 
   #sweep(): void {
     const entries = [...this.#deadlineOf].map(([id, deadlineMs]) => ({ id, deadlineMs }));
-    // A sorted list is a heap.
+    // A sorted array is a valid min-heap.
     this.#heap = entries.toSorted((left, right) => (isBefore(left, right) ? -1 : 1));
   }
 

@@ -4,7 +4,7 @@
  * when the total is too large.
  */
 interface Emptied {
-  /** Called when the map has to shrink to what it needs. */
+  /** Asks the map to shrink its table to the size that its current entries need. */
   letGo(): void;
 }
 
@@ -13,11 +13,14 @@ interface Kept {
   readonly places: number;
 }
 
-/** Some 8 MiB: 256 maps that once had 1,024 entries, or 2,000 that had a hundred. */
+/**
+ * Limit for the slots of all nearly empty maps together, about 8 MiB. That is 256 maps that once had 1,024 entries, or
+ * 2,000 maps that had a hundred.
+ */
 const PLACES_MAX = 512 * 1024;
 
 export class EmptiedMaps {
-  /** In the order of arrival. A map that has grown since is in it twice. */
+  /** The nearly empty maps, oldest first. A map that has grown and been emptied again is listed twice. */
   readonly #kept: Kept[] = [];
   #places = 0;
 

@@ -1,5 +1,5 @@
 /**
- * A hash table from keys to numbers, of rows or of events. It stores no keys: the owner of a number knows its key.
+ * A hash table from keys to row or event numbers. It stores no keys: a callback returns the key of a number.
  *
  *   part 7    hash, number │      │ hash, number │ hash, number │      │ …      two cells a place, half of them free
  *
@@ -10,19 +10,19 @@
 import { invariant } from '../contract/assert.ts';
 
 const PARTS_BITS = 8;
-/** Cells of 4 bytes for each place: the hash and the number. */
+/** Number of 32-bit array cells per hash table slot: one for the key's hash, one for the stored number. */
 const CELLS = 2;
 const PLACES_MIN = 8;
 const FREE = 0;
-/** A part doubles its places when more than this share is used. */
+/** A part of the hash table doubles its slots when its load factor exceeds this value. */
 const FULL = 0.6;
-/** A part halves its places when less than this share is used. */
+/** A part of the hash table halves its slots when its load factor falls below this value. */
 const SPARSE = 0.15;
 
 /** The highest number that can be stored. */
 export const ITEM_MAX: number = 2 ** 32 - 2;
 
-/** Returns the key of a number. */
+/** Returns the key that belongs to a row or event number. */
 export type TextOf = (item: number) => string;
 
 export class KeyDirectory {
@@ -40,14 +40,14 @@ export class KeyDirectory {
     return this.#part(hash).find(hash, text);
   }
 
-  /** The key must be absent. `item`: 0 to `ITEM_MAX`; `textOf` must know its key until it is deleted. */
+  /** Adds a key, which must be absent. `item` is 0 to `ITEM_MAX`; `textOf(item)` must return the key until deletion. */
   add(text: string, item: number): void {
     invariant(item >= 0 && item <= ITEM_MAX, 'a number that stands under a key has a place');
     const hash = hashOf(text, this.#seed);
     this.#part(hash).add(hash, item);
   }
 
-  /** The key must be present. */
+  /** Removes a key, which must be present. */
   delete(text: string): void {
     const hash = hashOf(text, this.#seed);
     this.#part(hash).delete(hash, text);
@@ -60,10 +60,10 @@ export class KeyDirectory {
   }
 }
 
-/** Open addressing with linear probing: a key is in its home place or in the next free one after it. */
+/** One of the 256 parts of the hash table. Uses open addressing with linear probing. */
 class Part {
   readonly #textOf: TextOf;
-  /** Numbers are stored plus one, so that a free place is all zeros. */
+  /** The slots, as pairs of hash and number. Numbers are stored plus one, so that a free slot is all zeros. */
   #cells = new Int32Array(PLACES_MIN * CELLS);
   #count = 0;
 
@@ -94,7 +94,7 @@ class Part {
     return this.#cells.length / CELLS;
   }
 
-  /** Returns the place of the key, or the free place where the search ends. */
+  /** Returns the cell offset of the key's slot, or of the free slot at which probing ends. */
   #seek(hash: number, text: string): number {
     const cells = this.#cells;
     let at = home(cells, hash);
@@ -105,7 +105,7 @@ class Part {
     }
   }
 
-  /** Frees a place, and moves keys behind it that would no longer be found. */
+  /** Frees a slot by backward-shift deletion: moves later keys into the gap if probing would otherwise miss them. */
   #close(freed: number): void {
     const cells = this.#cells;
     const last = cells.length - 1;
@@ -130,7 +130,7 @@ class Part {
   }
 }
 
-/** Returns the stored number without a sign; it is one more than what was added. */
+/** Returns a slot's number as an unsigned integer: the added number plus one, or `FREE`. */
 function itemAt(cells: Int32Array, at: number): number {
   return (cells[at + 1] ?? FREE) >>> 0;
 }
@@ -142,7 +142,7 @@ function put(cells: Int32Array, hash: number, item: number): void {
   cells[at + 1] = item;
 }
 
-/** The number of cells is a power of two. */
+/** Returns the cell offset at which probing starts for a hash. The number of cells must be a power of two. */
 function home(cells: Int32Array, hash: number): number {
   return (hash * CELLS) & (cells.length - 1);
 }

@@ -10,7 +10,7 @@ export interface TextRange {
   readonly end: string | null;
 }
 
-/** No key lies between a key and the same key with the lowest byte appended. */
+/** Appending this byte to a key gives the next possible key in sort order. */
 const LOWEST_BYTE = '\0';
 const HIGHEST_BYTE = 0xff;
 
@@ -18,7 +18,10 @@ export function keyText(key: Bytes): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }
 
-/** Allocates its own bytes instead of a slice of Buffer's pool, of which a kept counter would keep 8 KiB. */
+/**
+ * Converts a key string back to bytes. Allocates an array of its own, because a slice of Buffer's shared pool would
+ * retain the pool's 8 KiB for as long as the result is kept.
+ */
 export function textBytes(text: string): Bytes {
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
@@ -30,7 +33,7 @@ export function after(text: string): string {
   return text + LOWEST_BYTE;
 }
 
-/** A single key becomes a range that contains only it. */
+/** Converts a key range to strings. A single key becomes a range that contains only that key. */
 export function textRange({ start, end }: KeyRange): TextRange {
   const first = keyText(start);
   if (end === null) return { start: first, end: after(first) };
@@ -41,13 +44,13 @@ export function inRange(text: string, { start, end }: TextRange): boolean {
   return text >= start && (end === null || text < end);
 }
 
-/** Whether every key in the range begins with the prefix, given that its start does. */
+/** Whether every key in the range begins with `prefix`. The caller must know that the range's start does. */
 export function liesUnder({ end }: TextRange, prefix: string): boolean {
   const behind = afterPrefix(prefix);
   return behind === null || (end !== null && end <= behind);
 }
 
-/** Returns the first text after all that begin with the prefix; null if there is none. */
+/** Returns the smallest string above all strings that begin with the prefix; null if there is none. */
 function afterPrefix(prefix: string): string | null {
   const last = prefix.length - 1;
   if (last < 0) return null;

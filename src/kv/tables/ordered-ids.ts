@@ -1,4 +1,4 @@
-/** Ids of leases or sessions in order, for lists in pages. */
+/** A sorted set of lease or session ids, for paginated listing. */
 import { keyText, textBytes } from './key-text.ts';
 import { OrderedKeys } from './ordered-keys.ts';
 
@@ -13,9 +13,9 @@ export class OrderedIds {
     this.#order.remove(idText(id));
   }
 
-  /** Returns at most `max` ids above `after`, in order; null for the first page. */
+  /** Returns at most `max` ids above `after`, in order. `after` is null for the first page. */
   after(after: bigint | null, max: number): bigint[] {
-    // No id lies between an id and the same text with one more byte.
+    // Appending a zero byte gives the smallest string above `after`, which makes the start exclusive.
     const start = after === null ? '' : `${idText(after)}\0`;
     return this.#order.keys({ start, end: null }, max).map(textId);
   }

@@ -19,8 +19,8 @@ import type { TextRange } from './key-text.ts';
 const CHUNK_KEYS_MAX = 512;
 
 /**
- * The place before the key `at` of chunk `chunk`. The place after the last key is the start of a chunk that does not
- * exist.
+ * A cursor just before the key with index `at` in chunk `chunk`. The cursor after the last key has `chunk` equal to the
+ * number of chunks and `at` 0.
  */
 interface Place {
   readonly chunk: number;
@@ -68,7 +68,7 @@ export class OrderedKeys {
     this.#joinAround(number);
   }
 
-  /** Removes the keys of the range and returns them in order, chunk by chunk. A million take some 10 ms. */
+  /** Removes the keys of the range and returns them in order, chunk by chunk. A million keys take about 10 ms. */
   removeRange(range: TextRange): readonly (readonly string[])[] {
     const count = this.count(range);
     if (count === 0) return [];
@@ -132,14 +132,14 @@ export class OrderedKeys {
     return keys;
   }
 
-  /** `from` is never after `to`: a range that ends before it begins is empty. */
+  /** Returns cursors for the start and end of a range. If the range ends before it begins, both cursors are equal. */
   #span({ start, end }: TextRange): { readonly from: Place; readonly to: Place } {
     const from = this.#placeOf(start);
     if (end === null) return { from, to: { chunk: this.#chunks.length, at: 0 } };
     return { from, to: end <= start ? from : this.#placeOf(end) };
   }
 
-  /** Returns the place before the first key that is not below `key`. */
+  /** Returns the cursor just before the first key that is not below `key`. */
   #placeOf(key: string): Place {
     const number = this.#chunkFor(key);
     const chunk = this.#chunks[number] ?? [];
@@ -183,7 +183,7 @@ export class OrderedKeys {
   }
 }
 
-/** Returns the first place whose key is not below `key`. */
+/** Returns the index of the first key in the chunk that is not below `key`. */
 function lowerBound(chunk: readonly string[], key: string): number {
   let low = 0;
   let high = chunk.length;

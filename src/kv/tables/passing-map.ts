@@ -1,29 +1,32 @@
 /**
- * A map for short-lived entries under whole numbers that increase.
+ * A map for short-lived entries whose keys are increasing integers, such as sequence numbers.
  *
- * A Map that is filled and emptied all the time creates one table after the other, and each old table points to the
- * next. Once one of them is in V8's old generation, all later ones count as alive with their content, until the next
- * full collection. V8 then copied a hundred times as much as was in use, five times a second. This map keeps one table:
+ * A built-in Map that is constantly filled and emptied allocates one hash table after another, and each old table
+ * points to its successor. Once one table is in V8's old generation, all later tables and their content count as alive
+ * until the next full collection. With a Map, V8 copied a hundred times the live data, five times a second. This class
+ * reuses one table:
  *
  *   place        0     1     2     3     4     5     6     7        number modulo places, of which half are free
- *   number      24                19    20    21    22    23        27 would need the place of 19, so it goes to `#others`
+ *   number      24                19    20    21    22    23        27 collides with 19 and goes to `#others`
  *
  * Where there is a map for each client, most of them are idle. `emptied-maps.ts` limits their memory.
  */
 import type { EmptiedMaps } from './emptied-maps.ts';
 
 const PLACES_MIN = 8;
-/** A table of this size (1 KiB) is never reduced. */
+/** `EmptiedMaps` never shrinks a table below this number of slots (1 KiB). */
 const PLACES_KEPT = 64;
-/** Limits the places for each entry to the memory that callers count for one (256 bytes). */
+/**
+ * A table with more slots per entry than this is oversized. 16 slots are the 256 bytes that callers count per entry.
+ */
 const PLACES_PER_ITEM_MAX = 16;
 const FREE = -1;
 
 export class PassingMap<T extends object> {
-  /** Its length is a power of two. */
+  /** The key in each slot, or `FREE`. The number of slots is a power of two. */
   #numbers = emptied(PLACES_MIN, FREE);
   #items = emptied<T | null>(PLACES_MIN, null);
-  /** Entries whose place was taken. Unusual numbers cost time, but never lose an entry. */
+  /** Overflow map for entries whose slot was taken by another key. Collisions cost time but never lose an entry. */
   readonly #others = new Map<number, T>();
   #size = 0;
   /** The largest size since the map was last empty. */
@@ -31,7 +34,7 @@ export class PassingMap<T extends object> {
   readonly #emptied: EmptiedMaps | null;
   #isAmongEmptied = false;
 
-  /** `emptiedMaps`: shared by all maps of a kind, if there are many. */
+  /** `emptiedMaps` limits the spare memory of many maps together; pass the same object to all of them. */
   constructor(emptiedMaps: EmptiedMaps | null = null) {
     this.#emptied = emptiedMaps;
   }
@@ -77,7 +80,7 @@ export class PassingMap<T extends object> {
     return true;
   }
 
-  /** Only for `EmptiedMaps`. */
+  /** Shrinks an oversized table to fit the current entries. Only `EmptiedMaps` calls this. */
   letGo(): void {
     this.#isAmongEmptied = false;
     if (!this.#hasPlacesToSpare) return;
@@ -93,7 +96,7 @@ export class PassingMap<T extends object> {
     this.#sizeMax = 0;
   }
 
-  /** Returns the present entries in the order of their numbers. The map may change afterwards. */
+  /** Returns a copy of the entries, sorted by key. Later changes to the map do not affect the copy. */
   entries(): [number, T][] {
     const entries = [...this.#others];
     for (const [place, item] of this.#items.entries()) {
@@ -114,7 +117,7 @@ export class PassingMap<T extends object> {
     return number & (this.#numbers.length - 1);
   }
 
-  /** Stores an entry in its place, unless that is taken or the entry is in `#others` already. */
+  /** Stores an entry in its slot, or in `#others` if the slot is taken or the key is already there. */
   #put(number: number, item: T): void {
     const place = this.#placeOf(number);
     const there = this.#numbers[place];
@@ -126,14 +129,18 @@ export class PassingMap<T extends object> {
     this.#items[place] = item;
   }
 
-  /** Called when the map becomes empty. It keeps its table if it was well filled, and halves it otherwise. */
+  /**
+   * Called when the map becomes empty. Halves the table if less than a quarter of it was used since it was last empty.
+   */
   #rest(): void {
     const places = this.#numbers.length;
     if (places > PLACES_MIN && 4 * this.#sizeMax < places) this.#makePlaces(places / 2);
     this.#sizeMax = 0;
   }
 
-  /** `EmptiedMaps` has recorded the old size, so the map is added there again when it is next empty. */
+  /**
+   * Doubles the table. `EmptiedMaps` knows only the old size, so the map registers again when it is next nearly empty.
+   */
   #grow(): void {
     this.#isAmongEmptied = false;
     this.#move(2 * this.#numbers.length);

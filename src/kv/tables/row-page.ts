@@ -1,7 +1,10 @@
-/** Collects rows of a capture up to the size of a small step. */
+/** Collects snapshot rows into pages, each of which takes only a short time to produce. */
 import type { Bytes } from '../contract/operation.ts';
 
-/** The cost of a step: the number of examined rows, each up to 2 µs. Half a KiB of value counts as one more. */
+/**
+ * Default work limit for one page: the number of rows examined, at up to 2 µs each. Every 512 bytes of a value count as
+ * one more row.
+ */
 export const STEP_COST: number = 128;
 const VALUE_BYTES_PER_LOOK = 512;
 
@@ -18,7 +21,7 @@ export class RowPage<Row> {
     return this.#cost >= this.#costMax;
   }
 
-  /** Null if a row was examined and is not returned. */
+  /** Adds a row and counts its cost. Pass null to count a row that was examined but is not part of the snapshot. */
   add(row: Row | null, value?: Bytes): void {
     this.#cost += 1 + (value === undefined ? 0 : value.length / VALUE_BYTES_PER_LOOK);
     if (row !== null) this.#rows.push(row);
