@@ -38,19 +38,20 @@ export interface DataDirectoryOptions {
   readonly path: string;
   readonly nodeId: string;
   /**
-   * The settings name other nodes, which may have what is lost here. Then lost data leads to a new directory instead of
-   * an error.
+   * Whether the node's settings name other nodes, which may have copies of the data. If so, a directory with lost data
+   * is replaced by a new directory instead of causing an error.
    * @default false
    */
   readonly hasPeers?: boolean;
-  /** Must be unpredictable: two directories must never get the same incarnation. */
+  /** Source of random bytes. Must be unpredictable: two directories must never get the same incarnation. */
   readonly randomBytes: (count: number) => Uint8Array;
   /** Calls `fn` once, about `delayMs` from now. */
   readonly schedule: Schedule;
   /** @default LOCAL_DISK */
   readonly disk?: Disk;
   /**
-   * Must be the same on all nodes, and as long as there are snapshots. Simulations use small chunks.
+   * Size of a snapshot chunk, in bytes. Must be the same on all nodes, and must not change while snapshots exist.
+   * Simulations use small chunks.
    * @default SNAPSHOT_CHUNK_BYTES
    */
   readonly snapshotChunkBytes?: number;
@@ -76,7 +77,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   }
 }
 
-/** `lost`: why the previous data was set aside. */
+/** Opens or creates the directory. `lost` is the reason to record if earlier data was moved to `lost/`. */
 async function openPlace(
   place: Place,
   options: DataDirectoryOptions,
@@ -97,7 +98,7 @@ async function openPlace(
     const found = await readIdentity(place, options.nodeId, options.levels);
     const replaces = kind === 'unfinished renewal' ? await replacedIn(place, lost) : null;
     const identity = found ?? (await makeIdentity(place, options.nodeId, options.randomBytes, replaces));
-    // A crash happened before this was removed.
+    // Delete a leftover `lost/`: the node crashed after it rejoined its cluster and before it removed that folder.
     if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true) await place.removeAside();
     const remembered = await place.files.read(REMEMBERED_FILE);
     return new DataDirectory({
@@ -122,7 +123,7 @@ interface Parts {
   readonly engine: KeyValueEngine;
   readonly options: DataDirectoryOptions;
   readonly warnings: readonly string[];
-  /** As seen before the lock was taken. */
+  /** Whether the directory had snapshots when it was listed, before its lock was taken. */
   readonly hadSnapshots: boolean;
 }
 
@@ -157,8 +158,8 @@ export class DataDirectory {
   }
 
   /**
-   * As it was when the directory was opened. Empty after `renew`: the other nodes first tell a new member what they had
-   * at their own start.
+   * The write counts of the other nodes, as stored when the directory was opened. Empty after `renew`; the other nodes
+   * then report their counts again.
    */
   get remembered(): RememberedWrites {
     return this.#remembered;
@@ -173,14 +174,14 @@ export class DataDirectory {
     return this.#warnings;
   }
 
-  /** Available from `openLog` on. Must not be used while the directory is closed or renewed. */
+  /** The snapshot store. Usable after `openLog`, but not while the directory is being closed or renewed. */
   get snapshots(): SnapshotStore {
     return this.#snapshots;
   }
 
   /**
-   * Resolves when the record is durable. A directory stores one genesis in its life; storing the same one again does
-   * nothing.
+   * Stores the cluster's genesis record and resolves when it is durable. Storing the same record again does nothing; a
+   * different record is refused with WRONG_CLUSTER.
    */
   async saveGenesis(genesis: Genesis): Promise<void> {
     const known = this.#identity.genesis;
@@ -191,14 +192,14 @@ export class DataDirectory {
     await this.#save({ genesis: genesisOf(genesis) });
   }
 
-  /** Stores who is a member, so that the next start can connect to them before the log is read. */
+  /** Stores the membership, so that the next start can connect to the members before the log is read. */
   async saveMembership(membership: MembershipAt): Promise<void> {
     await this.#save({ membership });
   }
 
   /**
-   * `membership` is committed and contains this incarnation. Removes what was set aside, because a majority has all of
-   * it.
+   * Records that this node has become a member: `membership` is committed and contains this incarnation. Deletes the
+   * old data in `lost/`, because a majority now has everything that was acknowledged.
    */
   async takePlace(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
@@ -206,14 +207,14 @@ export class DataDirectory {
     await this.#withDisk(() => this.#parts.place.removeAside());
   }
 
-  /** Whether other nodes can have what is lost here. */
+  /** Whether the cluster has other nodes from which lost data could be fetched again. */
   get hasOthers(): boolean {
     return hasOthers(this.#identity, this.#parts.options.hasPeers === true);
   }
 
   /**
-   * Sets all data aside for `reason` and creates a new directory with another incarnation, which has no place in the
-   * cluster yet. Log and snapshots must not be in use.
+   * Moves all data to `lost/` because of `reason`, and creates a new directory with a new incarnation, which is not a
+   * member of the cluster yet. The log and the snapshots must not be in use.
    */
   async renew(reason: string): Promise<void> {
     const { place, options } = this.#parts;
@@ -233,16 +234,16 @@ export class DataDirectory {
   }
 
   /**
-   * Notes that the state in its snapshots is wrong according to a majority. Stays in force until `trust`, also after a
-   * restart.
+   * Records that this node's snapshots must not be used, because a majority of nodes has a different state. The mark
+   * survives restarts and is cleared by `trust`.
    */
   async distrust(reason: string): Promise<void> {
     await this.#save({ distrusted: reason });
   }
 
   /**
-   * Called after `distrust`, while no log is open. This snapshot came from a node with the right state; the others are
-   * removed.
+   * Clears the mark that `distrust` set. `snapshot` came from a node with the correct state; all other snapshots are
+   * deleted. No log may be open.
    */
   async trust(snapshot: SnapshotManifest): Promise<void> {
     await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));
@@ -254,7 +255,7 @@ export class DataDirectory {
     await this.#withDisk(() => files.replace(REMEMBERED_FILE, encodeRemembered(remembered)));
   }
 
-  /** Runs one after the other, each on top of the last. */
+  /** Writes a change to the identity file. Calls are serialized, and each builds on the result of the previous call. */
   async #save(change: Partial<Identity>): Promise<void> {
     const saving = this.#saving.then(() =>
       this.#withDisk(async () => {
@@ -274,8 +275,9 @@ export class DataDirectory {
   }
 
   /**
-   * Can be called again once the log is closed; it then continues from the newest snapshot, as after a restart. Rejects
-   * with CORRUPT, RECOVERING or FORMAT_UNSUPPORTED if the log is not what was acknowledged, or with IO_FAILED.
+   * Opens the log. May be called again after the log was closed; the log then continues from the newest snapshot, as
+   * after a restart. Rejects with CORRUPT or RECOVERING if acknowledged data is damaged or missing, and otherwise with
+   * FORMAT_UNSUPPORTED or IO_FAILED.
    */
   async openLog(genesisMembership: Membership): Promise<LogStore> {
     if (this.#log !== null && !this.#log.isReleased)

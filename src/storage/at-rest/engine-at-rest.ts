@@ -3,15 +3,18 @@ import { firstBytes } from '../contract/first-bytes.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import type { ReadDatabase } from '../level-files/read-database.ts';
 
-/** Large pages may be read twice. No node waits for this database. */
+/**
+ * Maximum number of records per page. Records beyond the byte limit are read again for the next page, which is
+ * acceptable for an offline tool.
+ */
 const PAGE_RECORDS = 128;
 
 export class EngineAtRest implements KeyValueEngine {
   readonly #read: ReadDatabase['read'];
-  /** As latin1 strings, which sort like their bytes. */
+  /** The keys that exist, as latin1 strings, which sort like their bytes. */
   readonly #present: Set<string>;
   readonly #written = new Map<string, Uint8Array>();
-  /** In order; null after a change. */
+  /** Cache of all keys in sorted order; null when a write has invalidated it. */
   #keys: readonly string[] | null = null;
 
   constructor({ keys, read }: Pick<ReadDatabase, 'keys' | 'read'>) {
@@ -44,7 +47,7 @@ export class EngineAtRest implements KeyValueEngine {
     for (const text of keys.slice(0, limit)) {
       records.push({ key: bytesOf(text), value: this.#written.get(text) ?? (await this.#read(text)) });
     }
-    // Data that was read already takes no time. The pause lets a signal arrive between two pages.
+    // Yield to the event loop. Cached records need no I/O, so a long scan could otherwise not be stopped by a signal.
     return await new Promise((resolve) => {
       setImmediate(() => resolve(records));
     });
@@ -73,7 +76,7 @@ export class EngineAtRest implements KeyValueEngine {
   }
 }
 
-/** Returns the first key for which `isSo` holds. It must hold for all keys after it. */
+/** Binary search: returns the index of the first key for which `isSo` holds. It must hold for all later keys too. */
 function placeOf(keys: readonly string[], isSo: (key: string) => boolean): number {
   let [low, high] = [0, keys.length];
   while (low < high) {

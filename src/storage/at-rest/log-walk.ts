@@ -1,4 +1,6 @@
-/** Reads a log as far as possible, also behind damage. Whether a start would accept it is decided in recovery.ts. */
+/**
+ * Reads as much of a log as possible, continuing past damage. Whether a node could start with it is up to recovery.ts.
+ */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { decodeBlock } from '../log/block-codec.ts';
@@ -11,7 +13,7 @@ const PAGE_BYTES = 1024 * 1024;
 
 export type LogPiece =
   | { readonly kind: 'entry'; readonly entry: Entry }
-  /** `index`: the first entry that it affects. */
+  /** Damage in the log. `index` is the first entry that the damage affects. */
   | { readonly kind: 'damage'; readonly index: LogIndex; readonly what: string };
 
 export async function* walkLog(
@@ -19,7 +21,7 @@ export async function* walkLog(
   from: LogIndex,
   to: LogIndex = INDEX_MAX,
 ): AsyncGenerator<LogPiece> {
-  // The block with the first entry may begin before it.
+  // Start at the block that contains `from`, which may begin at a lower index.
   const holder = await readBlockAt(engine, from);
   let next = holder === undefined ? from : firstIndexOf(holder.key);
   let end: ChainPoint | null = null;
@@ -43,7 +45,7 @@ function damage(index: LogIndex, what: string): LogPiece {
   return { kind: 'damage', index, what };
 }
 
-/** `before`: the end of the previous block; null if unknown. */
+/** Decodes a block into entries and damage reports. `before` is the end of the previous block; null if unknown. */
 function readBlock(
   { key, value }: EngineRecord,
   before: ChainPoint | null,

@@ -1,6 +1,6 @@
 /**
- * A data directory that is read without changing a byte. What an opening would write stays in memory. The directory is
- * locked meanwhile, so that no node changes it.
+ * A data directory that is opened read-only. Anything that opening the log would write stays in memory. The directory
+ * is locked meanwhile, so that no node changes it.
  */
 import path from 'node:path';
 import { NodeFileEngine } from '../disk/file-engine.ts';
@@ -31,7 +31,7 @@ export class PlaceAtRest implements Place, AsyncDisposable {
     this.#unlock = unlock;
   }
 
-  /** Rejects with DATA_LOCKED while a node uses it. */
+  /** Locks and opens the directory. Rejects with DATA_LOCKED while a node uses the directory. */
   static async enter(folder: string): Promise<PlaceAtRest> {
     const absolute = path.resolve(folder);
     return new PlaceAtRest(absolute, await takeLock(path.join(absolute, LOG_FOLDER)));
@@ -41,7 +41,7 @@ export class PlaceAtRest implements Place, AsyncDisposable {
     return listPlace(this.path);
   }
 
-  /** Nothing is created here. */
+  /** Always reports an existing log, so that a directory that is only inspected is never treated as new. */
   inspectLog(): Promise<LogFolder> {
     return Promise.resolve({ kind: 'records' });
   }
@@ -59,7 +59,7 @@ export class PlaceAtRest implements Place, AsyncDisposable {
     return await this.openRemains();
   }
 
-  /** Opens the log with everything that can be read. */
+  /** Opens whatever can still be read of the log, even if it is damaged. */
   async openRemains(): Promise<KeyValueEngine> {
     return new EngineAtRest(await this.#read());
   }

@@ -1,10 +1,10 @@
-/** The files of a directory. What is written to them stays in memory. */
+/** An in-memory overlay for the files of a directory: reads fall through to the disk, writes never reach it. */
 import { callbackify } from 'node:util';
 import type { FileEngine } from '../contract/interfaces.ts';
 
 export class UnwrittenFiles implements FileEngine {
   readonly #files: Pick<FileEngine, 'read' | 'readPart'>;
-  /** Null for a removed file. */
+  /** The content of each file that was written; null for a file that was removed. */
   readonly #written = new Map<string, Uint8Array | null>();
 
   constructor(files: Pick<FileEngine, 'read' | 'readPart'>) {

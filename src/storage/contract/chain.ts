@@ -1,7 +1,7 @@
 /**
- * The chain: each block names the point that it continues from, and the hash of a point covers everything before it.
- * LevelDB can lose a write and keep the next one, or return an older value of a key (docs/storage.md). Both leave
- * blocks that look sound and do not fit their neighbours.
+ * The hash chain of the log: each block stores the chain point (index, term, hash) at which the previous block ended,
+ * and that hash covers everything before it. LevelDB can lose a write and keep the next write, or return an older value
+ * of a key (docs/storage.md). Both faults leave blocks with valid checksums that break the chain.
  *
  * Only the header of a block is hashed, because it contains the CRC of the rest. Cost of a block on one core, Node 20:
  *
@@ -20,19 +20,21 @@ import { getUint53, setUint53 } from '../../wire/uint53.ts';
 export const HASH_BYTES = 16;
 export const CHAIN_POINT_BYTES = 16 + HASH_BYTES;
 
-/** A place where the log may end: its last entry, and the hash of everything up to it. */
+/** A point in the log's hash chain: the position of a block's last entry, and the hash of the log up to there. */
 export interface ChainPoint {
   readonly index: LogIndex;
   readonly term: Term;
   readonly hash: Uint8Array;
 }
 
-/** The point before the first entry. It contains the incarnation, so that the log of another directory does not fit. */
+/**
+ * Returns the chain point before the first entry. It hashes the incarnation, so another directory's log is rejected.
+ */
 export function chainStart(incarnation: string): ChainPoint {
   return { index: 0, term: 0, hash: digest(Buffer.from(incarnation, 'utf8')) };
 }
 
-/** The point at which a log begins behind a snapshot, without the entries before it. */
+/** Returns the first chain point of a log that starts after a snapshot and never contained the earlier entries. */
 export function chainBehind({ id, last }: SnapshotManifest, incarnation: string): ChainPoint {
   return { ...last, hash: digest(Buffer.from(`${incarnation} ${id}`, 'utf8')) };
 }
@@ -57,7 +59,7 @@ export function writeChainPoint(target: Uint8Array, at: number, point: ChainPoin
   target.set(point.hash, at + 16);
 }
 
-/** Returns null if its numbers are not safe integers. The caller has checked the length. */
+/** Decodes a chain point; null if its index or term is not a safe integer. The caller must have checked the length. */
 export function readChainPoint(source: Uint8Array, at: number): ChainPoint | null {
   const view = new DataView(source.buffer, source.byteOffset, source.byteLength);
   const index = getUint53(view, at);

@@ -1,10 +1,10 @@
-/** Reads the cluster time of a command without decoding the rest of it (layout: wire/envelope.ts). */
+/** Byte offset of the cluster time in a command's envelope (wire/envelope.ts). */
 import { ENVELOPE_FORMAT } from '../../wire/envelope.ts';
 import { getUint53, UINT53_BYTES } from '../../wire/uint53.ts';
 
 const TIME_AT = 2;
 
-/** Returns 0 for bytes that are no envelope. */
+/** Reads a command's cluster time without decoding the rest. Returns 0 if the bytes are not an envelope. */
 export function clusterTimeOf(data: Uint8Array): number {
   if (data.length < TIME_AT + UINT53_BYTES || data[0] !== ENVELOPE_FORMAT) return 0;
   return Math.max(0, getUint53(new DataView(data.buffer, data.byteOffset, data.byteLength), TIME_AT));

@@ -4,8 +4,8 @@ import { QuorateError } from '../../wire/errors.ts';
 import { FIRST_LEVEL, versionFor, versionOf, type VersionRange } from '../../wire/versions.ts';
 
 /**
- * A node of a cluster with other nodes replaces its data by itself (replacement.ts). This hint is for a node without
- * others.
+ * The hint for lost or damaged data. It addresses a node without peers, because a node with peers replaces its data
+ * automatically (replacement.ts).
  */
 const LEAVE_IT =
   'No other node has this data, so keep this directory. Put back a copy of it, or restore a snapshot (quorate snapshot restore).';
@@ -63,8 +63,8 @@ export function wrongNode(path: string, owner: string, asked: string): QuorateEr
 }
 
 /**
- * For files that the node can do without. The disk was full and nothing that existed is lost: the partial file can be
- * deleted, and written again when there is space.
+ * Returns the error for a failed write of a file that the node can run without, such as a new snapshot. A full disk
+ * gives NO_SPACE, since no existing data is lost and the write can be retried. Other causes give IO_FAILED.
  */
 export function superfluousFailed(what: string, cause: Error): QuorateError {
   const code = 'code' in cause ? cause.code : undefined;
@@ -72,7 +72,10 @@ export function superfluousFailed(what: string, cause: Error): QuorateError {
   return new QuorateError('NO_SPACE', `${what}: the disk is full`, { cause });
 }
 
-/** The first failed write is final, because LevelDB may acknowledge later ones and lose them (docs/storage.md). */
+/**
+ * Wraps a disk error as IO_FAILED. After a failed write the node must stop, because LevelDB may acknowledge later
+ * writes and then lose them (docs/storage.md).
+ */
 export function ioFailed(what: string, cause: Error): QuorateError {
   if (QuorateError.is(cause)) return cause;
   return new QuorateError('IO_FAILED', `${what}: ${cause.message}`, {

@@ -1,4 +1,4 @@
-/** A sealed record with a JSON body, so that an operator can read it. */
+/** Records with a checksum header (sealed.ts) and a JSON body, which an operator can read. */
 import { SEAL_BYTES, seal } from './sealed.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -10,7 +10,7 @@ export function sealJson(value: object, version: number): Uint8Array {
   return record;
 }
 
-/** Parses the body of a record whose seal is sound. Returns null if it is not a JSON object. */
+/** Parses the body of a record whose checksum was verified. Returns null if the body is not a JSON object. */
 export function parseSealedJson(record: Uint8Array): JsonObject | null {
   try {
     const value: unknown = JSON.parse(Buffer.from(record.subarray(SEAL_BYTES)).toString('utf8'));

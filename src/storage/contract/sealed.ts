@@ -1,6 +1,6 @@
 /**
- * All records of this folder are sealed in the same way, so that damage and an unknown version are told apart before
- * anything else is read. The first two fields have the same place in every version:
+ * Every stored record is sealed: it begins with a checksum and a format version, so that damage and an unknown version
+ * are told apart before anything else is read. These two fields have the same offset in every version:
  *
  *   offset 0   CRC-32   4 bytes, of all that follows
  *          4   version  1 byte
@@ -17,7 +17,9 @@ export type SealState =
   /** The record is intact, but was written by another version of Quorate. */
   | { readonly kind: 'unsupported'; readonly version: number };
 
-/** Fills in the header. The body must already be at `SEAL_BYTES`. */
+/**
+ * Writes the checksum and version into the record's header. The body must already be in place at offset `SEAL_BYTES`.
+ */
 export function seal(record: Uint8Array, version: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
   view.setUint8(4, version);

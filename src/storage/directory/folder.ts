@@ -30,13 +30,13 @@ const MAKINGS: ReadonlySet<string> = new Set([
 
 export type FolderKind =
   | 'absent'
-  /** Empty, or not completely created. It has promised nothing. */
+  /** Empty, or its creation was interrupted. No vote or acknowledgement can depend on it. */
   | 'fresh'
-  /** Data was set aside, and the new directory is not complete. */
+  /** Old data was moved to `lost/`, and the new directory is not complete yet. */
   | 'unfinished renewal'
   | 'ours';
 
-/** `names`: as `list` returns them. */
+/** Classifies a folder by its file `names`, as `Place.list` returns them. Throws if the folder cannot be used. */
 export function inspectFolder(folder: string, names: readonly string[] | null): FolderKind {
   if (names === null) return 'absent';
   if (names.includes(IDENTITY_FILE)) return 'ours';
@@ -52,7 +52,9 @@ export function hasSnapshots(names: readonly string[] | null): boolean {
   return names?.some((name) => snapshotOf(name) !== null) ?? false;
 }
 
-/** A directory without identity may only be created again if nothing was ever written to its log. */
+/**
+ * Throws unless the log of a directory without an identity file was never written to, so that recreating it is safe.
+ */
 export async function assertNothingPromised(place: Place): Promise<void> {
   const log = await place.inspectLog();
   if (log.kind === 'foreign') throw notOurs(place.path, `${LOG_FOLDER}/${log.name}`);
@@ -63,7 +65,7 @@ export async function assertNothingPromised(place: Place): Promise<void> {
   }
 }
 
-/** Returns the error for a path that cannot be used, for the operator. */
+/** Converts a failure to access `folder` into an error with a hint for the operator. */
 export function folderError(folder: string, error: unknown): Error {
   const told = diskError(folder, error);
   if (QuorateError.is(told)) return told;
@@ -89,7 +91,9 @@ function notOurs(folder: string, name: string): QuorateError {
   return unusable(folder, `is not empty and not a Quorate data directory (it holds ${name})`, hint);
 }
 
-/** The name of a file that a crash during `replace` may leave. It is never read. */
+/**
+ * Returns the name of the temporary file that `replace` writes. A crash may leave that file behind; it is never read.
+ */
 export function unfinishedName(name: string): string {
   return `${name}.new`;
 }

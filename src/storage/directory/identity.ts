@@ -21,24 +21,26 @@ export interface Identity {
   readonly incarnation: string;
   /** Null until the node has a place in a cluster. */
   readonly genesis: Genesis | null;
-  /** A committed membership at this index contained this incarnation; 0 for founders. */
+  /** The log index of a committed membership that contained this incarnation; 0 for a founding member. */
   readonly memberSince: LogIndex;
-  /** Set while the directory replaces another one and has no place of its own yet. */
+  /**
+   * The directory that this directory replaces, until the new incarnation is a member of the cluster; otherwise null.
+   */
   readonly replaces: Replaced | null;
-  /** Why the state in its snapshots is wrong. While this is set, the node serves nothing of it. */
+  /** Why the state in this directory's snapshots is known to be wrong, or null. While set, that state is not served. */
   readonly distrusted: string | null;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
 }
 
-/** The directory that this one replaces. */
+/** Describes an earlier data directory that was given up and replaced. */
 export interface Replaced {
-  /** Why its data is of no use. */
+  /** Why the old directory's data could not be used. */
   readonly reason: string;
-  /** Null if its identity file was damaged as well. */
+  /** The old directory's incarnation; null if its identity file was unreadable too. */
   readonly incarnation: string | null;
   readonly clusterId: string | null;
-  /** Members that may be asked for a place. */
+  /** The members that the old directory knew. The node can ask them to admit its new incarnation. */
   readonly roster: readonly MemberRecord[];
 }
 

@@ -9,7 +9,7 @@ import { sealState } from '../contract/sealed.ts';
 export const REMEMBERED_FILE = 'quorate.remembered';
 const REMEMBERED_VERSION = 1;
 
-/** By node id. */
+/** The number of durable writes that each other node has reported, by member id. */
 export type RememberedWrites = Readonly<Record<string, number>>;
 
 export function encodeRemembered(remembered: RememberedWrites): Uint8Array {
@@ -17,8 +17,8 @@ export function encodeRemembered(remembered: RememberedWrites): Uint8Array {
 }
 
 /**
- * Returns an empty record if the file is damaged or of another version. It protects other nodes, and is no reason for
- * this one not to start.
+ * Decodes the stored write counts. Returns no counts if the file is damaged or of another version: the counts only
+ * detect faults of other nodes, so losing them must not keep this node from starting.
  */
 export function decodeRemembered(record: Uint8Array): RememberedWrites {
   if (sealState(record, REMEMBERED_VERSION).kind !== 'sound') return {};

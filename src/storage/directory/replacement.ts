@@ -1,7 +1,7 @@
 /**
  * Replaces a data directory that can no longer be used. The node starts again as a new member with the same name and a
- * new incarnation. This breaks no promise: for the others the old member is a server that died, and the new one has not
- * promised anything yet.
+ * new incarnation. This is safe for Raft: to the other nodes the old member is a server that died, and the new member
+ * has not voted or acknowledged anything yet.
  *
  *   1  set aside   move the identity into `lost/`, then everything else
  *   2  create      write the log, then the watermark, then the identity, with the reason
@@ -27,13 +27,13 @@ export function isLoss(error: unknown): error is QuorateError {
 }
 
 /**
- * Whether other nodes can have the data that is lost here. If `identity` is null, nothing is known, and `hasPeers`
- * decides.
+ * Whether the cluster has other voters from which lost data could be fetched. If the identity or its genesis record is
+ * unknown, returns `hasPeers`.
  */
 export function hasOthers(identity: Identity | null, hasPeers: boolean): boolean {
   if (identity === null || identity.genesis === null) return hasPeers;
   const founders = identity.genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation));
-  // A learner always has others, even if there is only one voter.
+  // Look for a voter other than this node instead of counting voters: a learner can recover from a single voter.
   const self = memberId(identity.nodeId, identity.incarnation);
   return (identity.membership?.membership.voters ?? founders).some((id) => id !== self);
 }

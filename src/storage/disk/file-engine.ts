@@ -10,14 +10,16 @@ const PRIVATE_FOLDER = 0o700;
 
 interface OpenFile {
   readonly descriptor: number;
-  /** Writes in flight. The file is closed after them, because its descriptor could then belong to another file. */
+  /**
+   * Number of writes in flight. Closing waits for them, because a closed descriptor could be reused for another file.
+   */
   writes: number;
   isForgotten: boolean;
 }
 
 export class NodeFileEngine implements FileEngine {
   readonly #folder: string;
-  /** Files that are overwritten in place stay open. */
+  /** The open files by name. A file that is overwritten in place stays open between writes. */
   readonly #open = new Map<string, OpenFile>();
   /** Subfolders that were created durably. */
   readonly #made = new Set<string>();
@@ -56,7 +58,7 @@ export class NodeFileEngine implements FileEngine {
     await syncFolder(path.dirname(this.#at(name)));
   }
 
-  /** O_DSYNC writes and syncs in one trip to the thread pool. */
+  /** Overwrites part of a file durably. The file is opened with O_DSYNC, so write and sync take one thread pool job. */
   overwrite(name: string, offset: number, content: Uint8Array, done: (error: Error | null) => void): void {
     this.#opened(name, (error, file) => {
       if (file === null) {
@@ -123,7 +125,7 @@ export class NodeFileEngine implements FileEngine {
   }
 }
 
-/** A nearly full disk accepts a part. The next write then reports why. */
+/** Writes all of `content`, continuing after short writes. On a nearly full disk the next write reports the error. */
 function writeAll(
   descriptor: number,
   offset: number,

@@ -7,7 +7,7 @@ import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } fro
 import { corrupt, ioFailed, locked } from '../contract/refusals.ts';
 
 declare module 'level' {
-  /** `level` declares the methods that it also has in browsers. This one exists in Node.js only. */
+  /** The types of `level` declare only methods that also exist in browsers. `compactRange` exists only in Node.js. */
   interface Level<KDefault, VDefault> {
     compactRange(start: KDefault, end: KDefault): Promise<void>;
   }
@@ -15,11 +15,11 @@ declare module 'level' {
 
 type Database = Level<Uint8Array, Uint8Array>;
 
-/** Room for a page of blocks. With LevelDB's own 16 KiB, each block would be fetched separately. */
+/** Read-ahead buffer of an iterator, in bytes. With the default of 16 KiB, each block would be fetched separately. */
 const SCAN_BYTES = 1024 * 1024;
 /** Greater than every key of the log. */
 const BEHIND_ALL = new Uint8Array(16).fill(0xff);
-/** For small records, their number costs more than their size. */
+/** Maximum number of records per page. For small records the count, not the size, determines the cost of a read. */
 const PAGE_RECORDS = 1_000;
 
 /** Takes the lock of the database, or rejects with DATA_LOCKED. The folder must exist. */
@@ -28,8 +28,8 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
     keyEncoding: 'view',
     valueEncoding: 'view',
     createIfMissing: options.createIfMissing,
-    // With 4,000 blocks of 30 kB: no additional processor time, and 156 MB instead of 356 are written for JSON-like
-    // values.
+    // Measured with 4,000 blocks of 30 kB of JSON-like values, compression costs no extra processor time and reduces
+    // the bytes written from 356 MB to 156 MB.
     compression: true,
   });
   try {
@@ -43,7 +43,7 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
 export class LevelEngine implements KeyValueEngine {
   readonly #database: Database;
   readonly #location: string;
-  /** Calls back outside of the promise, so that an exception there is uncaught instead of a lost rejection. */
+  /** Writes a batch. `done` runs outside the promise, so that an exception in it is not swallowed as a rejection. */
   readonly #commit: (batch: EngineBatch, done: (error: Error | null) => void) => void;
   /**
    * LevelDB's lock file, kept open with the database. Closing any descriptor of a file releases the process's POSIX
@@ -81,12 +81,13 @@ export class LevelEngine implements KeyValueEngine {
     const iterator = this.#database.iterator({ gte, lte, highWaterMarkBytes: bytesMax });
     try {
       const records = await iterator.nextv(PAGE_RECORDS);
-      // LevelDB aborts the process for a seek in an empty database.
+      // Seek only if the database has records: LevelDB aborts the process on a seek in an empty database.
       if (records.length > 0) {
-        // An iterator keeps what it read last, also when it is closed, until V8 collects it. V8 does not know how much that is:
-        // a restart had the whole log in memory.
+        // Move the iterator past the end, so that it drops the page. An iterator retains what it read last, even when
+        // closed, until V8 collects it, and V8 does not see that memory. Without this, a restart held the whole log in
+        // memory.
         iterator.seek(BEHIND_ALL);
-        // Damage at the end of the log is no reason to refuse this page.
+        // Ignore errors of this extra read: damage at the end of the log is no reason to refuse this page.
         await iterator.nextv(1).catch(() => []);
       }
       return records.map(recordOf);
@@ -97,7 +98,7 @@ export class LevelEngine implements KeyValueEngine {
     }
   }
 
-  /** Reading the keys of 64 blocks of 30 kB takes 0.7 ms, the blocks themselves 7 ms (one core, Node 20). */
+  /** Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node 20). */
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
     try {
       return await this.#database.keys({ gte, lte, limit }).all();
@@ -107,8 +108,8 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * LevelDB frees space itself only when a level has many tables. Those of a log are never merged before
-   * (log-records.ts).
+   * Forces a LevelDB compaction of the range to free the space of deleted records. On its own, LevelDB compacts only
+   * when a level has many tables, because the tables of a log do not overlap (log-records.ts).
    */
   reclaim(gte: Uint8Array, lte: Uint8Array): void {
     this.#database.compactRange(gte, lte).catch(() => {});
@@ -122,9 +123,9 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Whether the lock file was removed. Another process could then open the database. So a batch counts only if the file
-   * was still there after the sync: a process that opens the database later finds the batch. Costs one fstat, some 2
-   * µs, without disk access.
+   * Returns DATA_LOCKED if the lock file was removed, since another process could then open the database; otherwise
+   * null. A batch is acknowledged only if the file still exists after the sync, so any process that opens the database
+   * later finds the batch. The check is one fstat of about 2 µs, without disk access.
    */
   #lockLost(): Error | null {
     if (fstatSync(this.#lockFile).nlink > 0) return null;
@@ -136,7 +137,10 @@ function recordOf([key, value]: [Uint8Array, Uint8Array]): EngineRecord {
   return { key, value };
 }
 
-/** One call for each operation. An array would be copied, which takes three times as long for a small batch. */
+/**
+ * Writes a synced batch with LevelDB's chained API. The array API copies its input, which triples the time of a small
+ * batch.
+ */
 async function writeSynced(database: Database, { deletes, puts }: EngineBatch): Promise<void> {
   const batch = database.batch();
   for (const key of deletes) batch.del(key);
@@ -144,7 +148,10 @@ async function writeSynced(database: Database, { deletes, puts }: EngineBatch): 
   await batch.write({ sync: true });
 }
 
-/** LevelDB reports "IO error" both for a full disk and for a lost file. The caller finds out which. */
+/**
+ * Maps a failure to open LevelDB to an error code. An "IO error" counts as a disk failure, because the caller has
+ * already checked for lost files.
+ */
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = told(error);
   if (code === 'LEVEL_LOCKED') return locked(location, error);
@@ -155,7 +162,7 @@ function openingError(location: string, error: unknown): Error {
 /** LevelDB's messages (util/env_posix.cc) for a file that is gone and for one that is too short. */
 const FILE_IS_BROKEN = /No such file|Invalid argument/u;
 
-/** A disk that did not answer may answer the next process. A file that is gone will not return. */
+/** Maps a read error to CORRUPT if data is damaged or gone, and to IO_FAILED if it may be readable after a restart. */
 function readingError(location: string, error: unknown): Error {
   const { code, cause } = told(error);
   if (code === 'LEVEL_IO_ERROR' && !FILE_IS_BROKEN.test(cause.message)) {

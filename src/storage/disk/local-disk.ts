@@ -14,7 +14,7 @@ import { corrupt } from '../contract/refusals.ts';
 import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
 
 const PRIVATE_FOLDER = 0o700;
-/** Exists in the root of an ext4 file system. */
+/** A folder in the root of every ext4 file system. It is ignored when a data directory is listed. */
 const NOBODYS = 'lost+found';
 
 export const LOCAL_DISK: Disk = { at: (folder) => new LocalPlace(path.resolve(folder)) };
@@ -63,13 +63,13 @@ class LocalPlace implements Place {
   }
 
   async openLog(options: OpenEngineOptions): Promise<KeyValueEngine> {
-    // LevelDB would leave an empty folder behind, even if it refuses.
+    // Check for the file CURRENT first: LevelDB would leave an empty folder behind even when it refuses to open.
     if (!options.createIfMissing && (await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null) {
       throw corrupt(`the log of ${this.path} is missing or has lost its file CURRENT`);
     }
     if (options.createIfMissing) await makeFolder(this.#log);
     else await this.#findDamage(options.damaged);
-    // All files could be read a moment ago. So a failure is that of the disk, which may be full, and not of the log.
+    // All files were readable a moment ago, so an I/O error here means a failing or full disk, not a damaged log.
     const engine = await openLevelEngine(this.#log, options);
     // LevelDB does not sync its folder after it has written CURRENT.
     await syncFolder(this.#log);
@@ -78,7 +78,7 @@ class LocalPlace implements Place {
 
   async #findDamage(damaged: OpenEngineOptions['damaged']): Promise<void> {
     if ((await this.#findFlaw()) === null) return;
-    // A running node changes its files, also while it ends. So the result only counts if it is the same with the lock.
+    // Check again while holding the lock. The flaw may only be a running node that was changing its files.
     const unlock = await takeLock(this.#log, this.path);
     try {
       const flaw = await this.#findFlaw();
@@ -107,7 +107,7 @@ class LocalPlace implements Place {
       const place = path.join(this.path, name);
       if (isEarlierLoss || before.includes(name)) await rm(place, { recursive: true });
       else await rename(place, path.join(this.#aside, name));
-      // Without an identity the rest belongs to no node. After a crash, the next start continues here.
+      // Make the move of the identity file durable first. After a crash, the next start then finishes moving the rest.
       if (name === IDENTITY_FILE) await this.#syncMoves();
     }
     await this.#syncMoves();
@@ -128,12 +128,12 @@ class LocalPlace implements Place {
   }
 }
 
-/** An operator may have added other files. */
+/** Whether Quorate created this file or folder. Files that an operator has added are left alone. */
 function isOurs(name: string): boolean {
   return name.startsWith('quorate.') || name === LOG_FOLDER || name === SNAPSHOT_FOLDER;
 }
 
-/** `mkdir -p`, one step at a time: the recursive one of Node 20 never returns below /proc. */
+/** Like `mkdir -p`, but one level at a time: the recursive `mkdir` of Node 20 never returns for a path below /proc. */
 async function makeFolder(folder: string): Promise<void> {
   try {
     await mkdir(folder, PRIVATE_FOLDER);
@@ -149,7 +149,7 @@ async function makeFolder(folder: string): Promise<void> {
     });
   }
   await syncFolder(path.dirname(folder)).catch(() => {
-    // If the parent cannot be opened, its own file system keeps the new name.
+    // Ignore a parent that cannot be opened for syncing; its file system will persist the new name on its own.
   });
 }
 
@@ -171,7 +171,7 @@ export async function listFolder(folder: string): Promise<readonly string[] | nu
   }
 }
 
-/** LevelDB keeps records in .ldb (formerly .sst) files, and in logs that are not empty. */
+/** Whether a LevelDB folder has any records: a table file (.ldb, formerly .sst) or a log file that is not empty. */
 async function holdsRecords(folder: string, names: readonly string[]): Promise<boolean> {
   if (names.some((name) => /\.(?:ldb|sst)$/u.test(name))) return true;
   const logs = names.filter((name) => name.endsWith('.log'));

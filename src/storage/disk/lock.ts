@@ -1,6 +1,6 @@
 /**
- * Takes the lock of a data directory without writing to it. LevelDB locks the file LOCK, but writes other files first.
- * So an empty database is opened elsewhere, whose LOCK is a link to the real one.
+ * Takes the lock of a data directory without writing to the directory. LevelDB locks its file LOCK, but writes other
+ * files first. So an empty database is opened in a temporary folder, with a LOCK that is a symlink to the real file.
  */
 import { constants } from 'node:fs';
 import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
@@ -12,7 +12,7 @@ import { openLevelEngine } from './level-engine.ts';
 import { locked, unusable } from '../contract/refusals.ts';
 
 const LOCK_FILE = 'LOCK';
-/** No node can run on a disk that is read-only, or without this file: it would fail with its next write. */
+/** Errors that show that no node uses the directory: the lock file is missing, or the disk is read-only. */
 const NOBODY_RUNS: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR', 'EROFS']);
 const NOT_ALLOWED: ReadonlySet<string | undefined> = new Set(['EACCES', 'EPERM']);
 
@@ -38,7 +38,9 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
   });
 }
 
-/** Only users who may write the lock file can find out whether a node runs. */
+/**
+ * Returns the error for a user without write access to the lock file, who cannot find out whether a node is running.
+ */
 function notOurs(folder: string, error: unknown): QuorateError {
   const hint = 'Run this as the user that the node runs as, or on a copy of the directory.';
   return unusable(
@@ -49,7 +51,7 @@ function notOurs(folder: string, error: unknown): QuorateError {
   );
 }
 
-/** Says that the data may be sound, so that nobody takes this for damage. */
+/** Returns the error for an unusable temporary folder. It names that folder, so it is not mistaken for damaged data. */
 function noScratch(folder: string, error: unknown): QuorateError {
   const why = error instanceof Error ? error.message : String(error);
   const hint = 'Set TMPDIR to a folder on a disk with room, such as /dev/shm.';

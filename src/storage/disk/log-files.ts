@@ -4,12 +4,12 @@ import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { type DatabaseFiles, type FileFlaw, isHarmless } from '../level-files/read-database.ts';
 import { corrupt } from '../contract/refusals.ts';
 
-/** `names`: all files in the folder of the log. */
+/** Gives access to the database files of the log. `names` lists all files in the log's folder. */
 export function logFiles(names: readonly string[], files: Pick<FileEngine, 'read'>): DatabaseFiles {
   return { names, read: (name) => files.read(`${LOG_FOLDER}/${name}`) };
 }
 
-/** `damaged`: the option of an opening. */
+/** Throws CORRUPT for a flaw in the log's files, unless the flaw is harmless and `damaged` is there to report it to. */
 export function refuseOrTell(folder: string, flaw: FileFlaw, damaged: OpenEngineOptions['damaged']): void {
   const where = `${LOG_FOLDER}/${flaw.file}, at byte ${flaw.offset}: ${flaw.what}`;
   if (damaged === undefined || !isHarmless(flaw))

@@ -1,7 +1,7 @@
 /**
- * Keeps values for which there is no room in memory. The file is not part of the durable data: it is never synced,
- * loses its name as soon as it is open, and disappears with the process. After a restart the state is rebuilt from
- * snapshot and log.
+ * Stores the values that exceed the memory budget. The file is not part of the durable data: it is never synced, is
+ * unlinked as soon as it is open, and disappears with the process. After a restart the state is rebuilt from snapshot
+ * and log.
  *
  *   slots of 64 KiB      a block takes as many as it needs, wherever they are free
  *   pages of 4 KiB       the unit of reading and checking; their CRC-32s stay in memory
@@ -37,7 +37,7 @@ const NO_PAGES: Pages = { first: 0, content: new Uint8Array(0) };
 
 export class ScratchFile implements ColdBlocks {
   readonly #path: string;
-  /** Opened for the first block, because most nodes never need the file. */
+  /** The file descriptor; null until the first block is written, because most nodes never need the file. */
   #descriptor: number | null = null;
   readonly #blocks: (StoredBlock | null)[] = [];
   readonly #freeBlocks: ColdBlock[] = [];
@@ -52,7 +52,7 @@ export class ScratchFile implements ColdBlocks {
     this.#path = path;
   }
 
-  /** Returns null if the disk is full. Throws IO_FAILED. */
+  /** Stores a block and returns its handle; null if the disk is full. Throws IO_FAILED for other errors. */
   write(content: Uint8Array): ColdBlock | null {
     const slots: number[] = [];
     for (let at = 0; at < content.length; at += SLOT_BYTES) slots.push(this.#takeSlot());
@@ -87,7 +87,7 @@ export class ScratchFile implements ColdBlocks {
     }
   }
 
-  /** Throws IO_FAILED, also if the content is not what was written. */
+  /** Reads part of a block. Throws IO_FAILED if the read fails or a checksum does not match. */
   read(block: ColdBlock, offset: number, length: number): Uint8Array {
     const { slots, bytes } = this.#find(block);
     const result = new Uint8Array(length);
@@ -154,7 +154,9 @@ export class ScratchFile implements ColdBlocks {
     return ioFailed(`the scratch file ${this.#path} could not be read or written`, cause);
   }
 
-  /** The code is not CORRUPT, because that concerns durable data, and makes a node give up its log. */
+  /**
+   * Returns the error for a checksum mismatch. It is IO_FAILED, because CORRUPT would make the node give up its log.
+   */
   #altered(): QuorateError {
     const message = `the scratch file ${this.#path} returned other bytes than were written to it`;
     const hint = 'No durable data is lost. Start the node again, and check its disk and memory for faults.';
@@ -162,7 +164,7 @@ export class ScratchFile implements ColdBlocks {
   }
 }
 
-/** A crash between the two calls leaves an empty file, which the next start replaces. */
+/** Opens a file and unlinks it at once. A crash in between leaves an empty file, which is reused later. */
 function openNameless(path: string): number {
   const descriptor = openSync(path, 'w+', PRIVATE_FILE);
   rmSync(path, { force: true });

@@ -1,4 +1,4 @@
-/** Reads the little-endian numbers and strings in LevelDB's files. Throws if the bytes end too early. */
+/** Thrown when the bytes of a LevelDB file end too early or cannot be parsed. */
 export class DamagedBytes extends Error {}
 
 export class ByteCursor {
@@ -30,8 +30,8 @@ export class ByteCursor {
   }
 
   /**
-   * Reads a number with seven bits a byte, the lowest first. LevelDB never writes a longer form than
-   * necessary, so a longer form counts as damage.
+   * Reads a varint: seven bits per byte, least significant first. LevelDB always writes the shortest form, so a longer
+   * form counts as damage.
    */
   varint(): number {
     let value = 0;
@@ -48,7 +48,7 @@ export class ByteCursor {
     return this.bytes(this.varint());
   }
 
-  /** `width` bytes; exact up to 6. */
+  /** Reads a little-endian unsigned integer of `width` bytes. The result is exact for up to 6 bytes. */
   fixed(width: number): number {
     return this.bytes(width).reduceRight((value, byte) => value * 256 + byte, 0);
   }

@@ -1,12 +1,12 @@
 /**
- * The checksum of LevelDB's files: CRC-32C. It is stored in a changed form, since a checksum over checksums is weak.
+ * The checksum of LevelDB's files: CRC-32C. It is stored masked, because a CRC over data that contains CRCs is weak.
  */
 const POLYNOMIAL = 0x82f63b78;
 const MASK_DELTA = 0xa282ead8;
 
 /**
- * Row k: the effect of a byte that k more bytes follow. Sixteen bytes at a time are six times as fast as one: 2,200
- * MB/s on one core.
+ * Number of lookup tables (slicing-by-16). Row k holds the CRC contribution of a byte that is followed by k more bytes.
+ * Processing 16 bytes at a time is six times as fast as single bytes: 2,200 MB/s on one core.
  */
 const ROWS = 16;
 const TABLE = makeTable();
@@ -29,13 +29,13 @@ function effect(row: number, byte: number): number {
   return TABLE[row * 256 + (byte & 0xff)] ?? 0;
 }
 
-/** Returns the effect of four bytes, the lowest first, that `row` more bytes follow. */
+/** Returns the CRC contribution of a little-endian 32-bit word that is followed by `row` more bytes. */
 function effectOfWord(row: number, word: number): number {
   const low = effect(row + 3, word) ^ effect(row + 2, word >>> 8);
   return low ^ effect(row + 1, word >>> 16) ^ effect(row, word >>> 24);
 }
 
-/** Returns the checksum as it is stored in a file. */
+/** Returns the masked CRC-32C of the bytes, as LevelDB stores it in its files. */
 export function maskedCrc(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let crc = -1;

@@ -1,6 +1,6 @@
 /**
- * Reads LevelDB's log files and its MANIFEST, which have the same format: records in blocks of 32 KiB, split into pieces
- * where they do not fit.
+ * Reads LevelDB's log files and its MANIFEST, which have the same format: records in blocks of 32 KiB, split into
+ * pieces where they do not fit.
  *
  *   piece   CRC-32C of the rest, 4 bytes · length, 2 bytes · 1 whole, 2 first, 3 middle, 4 last · data
  */
@@ -15,7 +15,7 @@ const LAST = 4;
 
 export type LogPart =
   | { readonly kind: 'record'; readonly offset: number; readonly data: Uint8Array }
-  /** The rest of the block is skipped, as LevelDB does. */
+  /** A damaged record. After a bad checksum or length the rest of its 32 KiB block is skipped, as LevelDB does. */
   | { readonly kind: 'damaged'; readonly offset: number; readonly what: string }
   /** The file ends within a record: the process ended while it wrote, or a length is damaged. */
   | { readonly kind: 'torn'; readonly offset: number };
@@ -60,7 +60,7 @@ function* piecesOf(file: Uint8Array): Generator<Piece> {
   }
 }
 
-/** Returns null if nothing was written from here to the end of the block. */
+/** Reads the record fragment at offset `at`. Returns null for a zeroed header: the rest of the block is unwritten. */
 function pieceAt(block: Uint8Array, at: number, start: number, isLast: boolean): Piece | null {
   const header = new ByteCursor(block, at);
   const crc = header.fixed(4);

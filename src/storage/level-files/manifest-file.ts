@@ -7,19 +7,19 @@ import { readLogFile } from './log-file.ts';
 
 export interface LiveFiles {
   readonly tables: ReadonlySet<number>;
-  /** Log files from this number on are current, and the one before if it is not 0. */
+  /** The live log files are those numbered `firstLog` or higher, and `previousLog` if it is not 0. */
   readonly firstLog: number;
   readonly previousLog: number;
 }
 
 export type ReadManifest =
   | { readonly kind: 'sound'; readonly live: LiveFiles }
-  /** LevelDB does not open such a database. */
+  /** The manifest is damaged, so LevelDB would refuse to open the database. */
   | { readonly kind: 'damaged'; readonly offset: number; readonly what: string };
 
 interface Found {
   readonly tables: Set<number>;
-  /** Tags that were found. */
+  /** The tags of the fields that were seen in the manifest. */
   readonly tags: Set<number>;
   firstLog: number;
   previousLog: number;
@@ -41,7 +41,7 @@ export function readManifest(file: Uint8Array): ReadManifest {
   return { kind: 'damaged', offset: file.length, what: 'it ends too early' };
 }
 
-/** The first log file, the next file's number, the last sequence. */
+/** Tags of the fields that every manifest must have: the first log file, the next file number, the last sequence. */
 const NEEDED_TAGS = [2, 3, 4];
 
 function readEdit(cursor: ByteCursor, found: Found): void {
@@ -61,12 +61,12 @@ function readField(tag: number, cursor: ByteCursor, found: Found): void {
     case 2:
       found.firstLog = cursor.varint();
       break;
-    // The next file's number, the last sequence.
+    // Skip the next file number (tag 3) and the last sequence number (tag 4).
     case 3:
     case 4:
       cursor.varint();
       break;
-    // Where the next compaction of a level begins.
+    // Skip the compaction pointer: a level, and the key at which its next compaction begins.
     case 5:
       cursor.varint();
       cursor.string();
@@ -78,7 +78,7 @@ function readField(tag: number, cursor: ByteCursor, found: Found): void {
     case 7:
       cursor.varint();
       found.tables.add(cursor.varint());
-      // Its size, its first and its last key.
+      // Skip the new table's size, smallest key and largest key.
       cursor.varint();
       cursor.string();
       cursor.string();

@@ -13,7 +13,7 @@ const TABLE_NAME = /^\d+\.(?:ldb|sst)$/u;
 const LOG_NAME = /^\d+\.log$/u;
 const MISSING = 'it is missing';
 
-/** Damage and its place. */
+/** Damage in a database file, and where it is. */
 export interface FileFlaw {
   readonly file: string;
   /** The first damaged byte; 0 for a missing file. */
@@ -27,13 +27,13 @@ export interface ReadDatabase {
   /** Rejects if the value can no longer be read. */
   read(key: string): Promise<Uint8Array>;
   readonly flaws: readonly FileFlaw[];
-  /** The result of `findFlaw`. If it is set, `keys` has those that can still be found. */
+  /** The flaw that keeps LevelDB from opening the database, or null. If set, `keys` has the keys still readable. */
   readonly unusable: FileFlaw | null;
 }
 
 export interface DatabaseFiles {
   readonly names: readonly string[];
-  /** Null if there is no such file. */
+  /** Returns the content of a file; null if there is no such file. */
   read(name: string): Promise<Uint8Array | null>;
 }
 
@@ -52,9 +52,9 @@ export async function readDatabase(files: DatabaseFiles): Promise<ReadDatabase> 
 }
 
 /**
- * Returns why LevelDB must not open the database; null if it may. LevelDB checks no checksum of a table, and damaged
- * records can end the whole process, when it opens or much later. So all tables are checked here first. Damage in its
- * logs is skipped by LevelDB, and recovery.ts notices what is missing.
+ * Returns why LevelDB must not open the database; null if it may. LevelDB does not verify the checksums of its tables,
+ * and a damaged record can abort the process, at opening or much later. So all tables are verified here first. LevelDB
+ * skips damage in its write-ahead logs, and recovery.ts then notices what is missing.
  */
 export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
   const { live, unusable } = await findLive(files);
@@ -67,7 +67,7 @@ export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
   return await findDamagedTable(files, tables);
 }
 
-/** Returns the first damage; harmless damage only if there is no other. The next table is read while one is checked. */
+/** Returns the first serious flaw of the tables, or else a harmless flaw, or null. Reads one table ahead. */
 async function findDamagedTable(files: DatabaseFiles, tables: readonly string[]): Promise<FileFlaw | null> {
   let next = readAhead(files, tables[0]);
   let harmless: FileFlaw | null = null;
@@ -83,7 +83,7 @@ async function findDamagedTable(files: DatabaseFiles, tables: readonly string[])
   return harmless;
 }
 
-/** The rejection is handled by the caller, or by nobody if an earlier table is damaged. */
+/** Starts reading a table early. A failure is not an unhandled rejection if the caller never awaits the result. */
 function readAhead(files: DatabaseFiles, table: string | undefined): Promise<Uint8Array | null> {
   const content = table === undefined ? Promise.resolve(null) : files.read(table);
   content.catch(() => {});
@@ -91,8 +91,8 @@ function readAhead(files: DatabaseFiles, table: string | undefined): Promise<Uin
 }
 
 /**
- * LevelDB skips a log that it cannot open, because of its permissions or too many open files, and then deletes it with
- * all its records. So this must be noticed before.
+ * Rejects if a live write-ahead log of LevelDB cannot be read, for example for lack of permissions or descriptors.
+ * LevelDB would skip such a log and then delete it with all its records.
  */
 async function assertLogsCanBeRead(files: DatabaseFiles, live: LiveFiles): Promise<void> {
   const isLive = liveIn(live);
@@ -101,7 +101,7 @@ async function assertLogsCanBeRead(files: DatabaseFiles, live: LiveFiles): Promi
   }
 }
 
-/** LevelDB may read such a table. Other damage could end the process. */
+/** Whether the flaw affects only a table's filters, so that LevelDB can safely read the table. */
 export function isHarmless({ what }: FileFlaw): boolean {
   return what === FILTERS_DAMAGED;
 }
@@ -152,7 +152,7 @@ interface Newest {
 class Found {
   readonly #files: DatabaseFiles;
   readonly #newest = new Map<string, Newest>();
-  /** Consecutive keys are usually in the same file. */
+  /** Cache of the values of the file that was read last, because consecutive keys are usually in the same file. */
   #lastRead: { readonly file: string; readonly values: ReadonlyMap<string, Uint8Array> } | null = null;
   readonly #flaws: FileFlaw[];
   #unusable: FileFlaw | null;
@@ -163,7 +163,9 @@ class Found {
     this.#flaws = unusable === null ? [] : [unusable];
   }
 
-  /** LevelDB skips damage in a log, but not in a table. */
+  /**
+   * Indexes the keys of one file. Damage in a write-ahead log is only noted; in a table it marks the database unusable.
+   */
   take(file: string, content: Uint8Array): void {
     for (const part of partsOf(file, content)) {
       if (part.kind === 'versions') part.versions.forEach((version) => this.#take(file, version));
@@ -209,7 +211,7 @@ class Found {
     return value;
   }
 
-  /** Only the newest versions. */
+  /** Returns those values in the file that are the newest version of their key. */
   async #valuesIn(file: string): Promise<ReadonlyMap<string, Uint8Array>> {
     const values = new Map<string, Uint8Array>();
     for (const part of partsOf(file, (await this.#files.read(file)) ?? new Uint8Array(0))) {
@@ -223,7 +225,7 @@ class Found {
   }
 }
 
-/** An incomplete record at the end of a log is left by a crash and is no damage. */
+/** Yields the versions and the damage in a table or log file. A torn last record of a log is normal after a crash. */
 function* partsOf(file: string, content: Uint8Array): Generator<TablePart> {
   if (!LOG_NAME.test(file)) return yield* readTable(content);
   for (const part of readLogFile(content)) {

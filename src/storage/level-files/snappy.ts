@@ -1,10 +1,10 @@
-/** Decompresses the format of Google's Snappy: new pieces, and copies of earlier ones. */
+/** Decompresses Google's Snappy format, which consists of literals and of back-references to earlier output. */
 import { ByteCursor, DamagedBytes } from './byte-cursor.ts';
 
-/** LevelDB's blocks have some 4 KiB, or a single value. */
+/** Limit for the size of a decompressed block, in bytes. LevelDB's blocks have about 4 KiB, or one large value. */
 const BYTES_MAX = 64 * 1024 * 1024;
 
-/** Throws `DamagedBytes`. */
+/** Returns the decompressed bytes. Throws `DamagedBytes` for invalid input. */
 export function unsnapped(compressed: Uint8Array): Uint8Array {
   const input = new ByteCursor(compressed);
   const length = input.varint();
@@ -31,7 +31,7 @@ export function unsnapped(compressed: Uint8Array): Uint8Array {
   return output;
 }
 
-/** Lengths up to 60 are in the tag. Otherwise the tag has the number of bytes of the length. */
+/** Returns the length of a literal. Up to 60 it is in the tag; otherwise the tag says how many length bytes follow. */
 function literalLength(tag: number, input: ByteCursor): number {
   return tag < 60 ? tag + 1 : input.fixed(tag - 59) + 1;
 }

@@ -11,24 +11,24 @@ import { unsnapped } from './snappy.ts';
 
 const SNAPPY = 1;
 
-/** The place of a block in its file, without the bytes after its content. */
+/** The offset and length of a block in its table file, without the trailing compression byte and checksum. */
 export interface Handle {
   readonly offset: number;
   readonly bytes: number;
 }
 
 export interface Block {
-  /** Records up to the first damaged one. */
+  /** The block's records, up to the first damaged record. */
   readonly records: readonly (readonly [key: Uint8Array, value: Uint8Array])[];
   readonly flaw: string | null;
 }
 
-/** Throws `DamagedBytes`. */
+/** Reads the offset and length of a block. Throws `DamagedBytes`. */
 export function readHandle(cursor: ByteCursor): Handle {
   return { offset: cursor.varint(), bytes: cursor.varint() };
 }
 
-/** Checks the checksum. Throws `DamagedBytes` if the file ends before. */
+/** Whether the block's checksum matches. Throws `DamagedBytes` if the file ends within the block. */
 export function isSoundBlock(file: Uint8Array, { offset, bytes }: Handle): boolean {
   const end = offset + bytes + 1;
   return new ByteCursor(file, end).fixed(4) === maskedCrc(file.subarray(offset, end));
@@ -46,7 +46,7 @@ export function readBlock(file: Uint8Array, handle: Handle): Block {
   return { records, flaw: makesSense ? null : 'is invalid' };
 }
 
-/** Returns the number of records. Throws `DamagedBytes` at the first damaged one. */
+/** Parses a block's content into `records` and returns their number. Throws `DamagedBytes` at a damaged record. */
 function takeRecords(content: Uint8Array, records: Block['records'][number][]): number {
   const inFull = new ByteCursor(content, Math.max(0, content.length - 4)).fixed(4);
   const end = content.length - 4 * (inFull + 1);
@@ -64,7 +64,7 @@ function takeRecords(content: Uint8Array, records: Block['records'][number][]): 
   return records.length;
 }
 
-/** Returns null if the bytes are damaged. */
+/** Returns the result of `read`, or null if it throws `DamagedBytes`. */
 export function attempt<T>(read: () => T): T | null {
   try {
     return read();

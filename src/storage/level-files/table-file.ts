@@ -3,7 +3,7 @@
  *
  *   blocks · filters · list of the filters · index · 48 bytes: where both lie, zeros, a magic number
  *
- * The key of a record is the user's, and 8 bytes: 1 for a put or 0 for a deletion, and above it the sequence.
+ * A record's key is the user's key plus 8 bytes: one type byte (1 put, 0 deletion) and a 7-byte sequence number.
  */
 import { ByteCursor } from './byte-cursor.ts';
 import { attempt, type Handle, isSoundBlock, readBlock, readHandle } from './table-block.ts';
@@ -11,9 +11,9 @@ import { attempt, type Handle, isSoundBlock, readBlock, readHandle } from './tab
 const FOOTER_BYTES = 48;
 const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
 const SUFFIX_BYTES = 8;
-/** Types below this one are deletions; there is none above. */
+/** The type byte of a put. A deletion has type 0, and higher types are invalid. */
 const PUT = 1;
-/** A node never needs filters. Without the other parts a table cannot be opened. */
+/** Describes the only harmless damage of a table: a node never reads the Bloom filters, but needs all other parts. */
 export const FILTERS_DAMAGED = 'its filters are damaged';
 
 /** One version of a key. */
@@ -32,7 +32,7 @@ export interface TableDamage {
 
 export type TablePart = { readonly kind: 'versions'; readonly versions: readonly Version[] } | TableDamage;
 
-/** Returns everything that can be read, also behind damage. */
+/** Yields all key versions that can be read from a table, continuing past damage, and the damage itself. */
 export function* readTable(file: Uint8Array): Generator<TablePart> {
   for (const part of partsOf(file)) {
     if (part.kind === 'damaged') yield part;
@@ -40,7 +40,7 @@ export function* readTable(file: Uint8Array): Generator<TablePart> {
   }
 }
 
-/** Returns the first damage that the checksums show, that of filters last; null for none. Does not read the records. */
+/** Verifies a table's checksums without parsing its records. Returns the first damage, filters last; null for none. */
 export function findDamage(file: Uint8Array): TableDamage | null {
   for (const part of partsOf(file)) {
     if (part.kind === 'damaged') return part;
@@ -51,7 +51,7 @@ export function findDamage(file: Uint8Array): TableDamage | null {
   return null;
 }
 
-/** Returns the blocks of records without reading them. */
+/** Yields the location of each data block without reading it, and any damage of the footer, index or filters. */
 function* partsOf(
   file: Uint8Array,
 ): Generator<TableDamage | { readonly kind: 'block'; readonly handle: Handle }> {
@@ -76,7 +76,7 @@ function damaged(offset: number, what: string): TableDamage {
 interface Footer {
   readonly filters: Handle;
   readonly index: Handle;
-  /** Only zeros before the magic number. */
+  /** Whether the padding before the magic number is all zeros. */
   readonly isClean: boolean;
 }
 

@@ -8,7 +8,7 @@ import type { Version } from './table-file.ts';
 const PUT = 1;
 const DELETION = 0;
 
-/** Throws `DamagedBytes`. */
+/** Returns the puts and deletions of a LevelDB write batch. Throws `DamagedBytes`. */
 export function readWriteBatch(record: Uint8Array): readonly Version[] {
   const cursor = new ByteCursor(record);
   const first = cursor.fixed(8);

@@ -37,9 +37,9 @@ const HEADER_BYTES = RANGE_AT + 24;
 
 export interface Block {
   readonly previous: ChainPoint;
-  /** At least one. */
+  /** The block's entries; never empty. */
   readonly entries: readonly Entry[];
-  /** The point of the last entry, which is `previous` of the next block. */
+  /** The chain point of the last entry, which is `previous` of the next block. */
   readonly end: ChainPoint;
   /** The bytes to store. */
   readonly value: Uint8Array;

@@ -12,7 +12,7 @@ const BLOCK_KEY_BYTES = 1 + UINT53_BYTES;
 
 const STATE_TAG = 0x73;
 
-/** Higher than the index of any entry. */
+/** The highest log index that a key can hold; higher than the index of any real entry. */
 export const INDEX_MAX: LogIndex = Number.MAX_SAFE_INTEGER;
 /** The lowest and the highest possible key. */
 export const FIRST_KEY: Uint8Array = blockKey(0);
@@ -25,7 +25,7 @@ export function blockKey(first: LogIndex): Uint8Array {
   return key;
 }
 
-/** Sorts after every block that begins at or below `end`. */
+/** Returns the key of the state record for a log that ends at `end`. It sorts after all blocks of that log. */
 export function stateKey(end: LogIndex): Uint8Array {
   const key = new Uint8Array(BLOCK_KEY_BYTES + 1);
   key.set(blockKey(end));
@@ -38,7 +38,7 @@ export function keyBehind(key: Uint8Array): Uint8Array {
   return Buffer.concat([key, Uint8Array.of(0)]);
 }
 
-/** Returns -1 for a key that is not of a block. */
+/** Returns the index of a block's first entry from the block's key; -1 for any other key. */
 export function firstIndexOf(key: Uint8Array): LogIndex {
   if (key.length !== BLOCK_KEY_BYTES || key[0] !== BLOCK_TAG) return -1;
   return getUint53(new DataView(key.buffer, key.byteOffset, key.byteLength), 1);

@@ -1,6 +1,6 @@
 /**
- * Checks the log on disk while it is in use, a few records at a time: the checksum of each one, and that it continues
- * the one before. Otherwise damage would be found only when a follower or a restart needs the data.
+ * Checks the log on disk while it is in use, a few records at a time: each record's checksum, and that it continues the
+ * hash chain. Otherwise damage would be found only when a follower or a restart needs the data.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -10,7 +10,7 @@ import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import { firstIndexOf, stateKey } from './keys.ts';
 import { stateOf } from './log-records.ts';
 
-/** Records in one read, half of them blocks: at most 4 MiB. */
+/** Number of records that one check reads. About half of them are blocks, which makes about 4 MiB with full blocks. */
 const PAGE_RECORDS = 32;
 
 export interface CheckedBlocks {
@@ -23,7 +23,7 @@ export interface CheckedBlocks {
   readonly damagedAt: LogIndex | null;
 }
 
-/** Checks from `after` on. `end`: where the log ends. Its last record must be a state record, which a start needs. */
+/** Checks one page of records after `after`. `end` is the end of the log, where a state record must come last. */
 export async function checkBlocks(
   engine: KeyValueEngine,
   after: ChainPoint,
@@ -44,7 +44,7 @@ export async function checkBlocks(
   return { bytes, sound, goesOn, damagedAt: goesOn || isWhole ? null : sound.index + 1 };
 }
 
-/** Returns null if the database cannot read them. */
+/** Returns the next page of records to check; null if the database reports them as corrupt. */
 async function readPage(
   engine: KeyValueEngine,
   after: ChainPoint,
@@ -59,8 +59,8 @@ async function readPage(
 }
 
 /**
- * Returns the end of a block that is sound and continues the log from `before`, or of the state record after it. Null
- * otherwise.
+ * Verifies one record and returns the chain point after it: a block's end, or `before` for a state record. Returns null
+ * if the record is damaged or does not continue the log from `before`.
  */
 function endOf(record: EngineRecord, before: ChainPoint): ChainPoint | null {
   const first = firstIndexOf(record.key);

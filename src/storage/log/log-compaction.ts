@@ -13,7 +13,10 @@ import type { ChainPoint } from '../contract/chain.ts';
 import type { KeyValueEngine } from '../contract/interfaces.ts';
 import { blockKey, FIRST_KEY, firstIndexOf, stateKey } from './keys.ts';
 
-/** Usually a write has one block and one state record. So the log shrinks 64 times as fast as it grows. */
+/**
+ * Maximum keys that one write deletes. A write usually adds two keys, so the log can shrink 64 times as fast as it
+ * grows.
+ */
 const KEYS_A_WRITE = 128;
 
 /** The part of a write that removes blocks. */
@@ -29,13 +32,13 @@ export class LogCompaction {
   #through: LogIndex;
   /** The end of the log, if the whole log can be removed. */
   #end: ChainPoint | null = null;
-  /** True from the lookup until the write that removes the blocks is durable. */
+  /** True from the start of a lookup of blocks to remove until the write that removes them is durable. */
   #isUnderWay = false;
   #next: Compacted | null = null;
   /** Blocks were removed, and their disk space is not free yet. */
   #holdsRoom = false;
 
-  /** `found`: called when the next write can remove something. */
+  /** `found` is called when blocks were found that the next write can remove. */
   constructor(engine: KeyValueEngine, base: ChainPoint, found: () => void) {
     this.#engine = engine;
     this.#found = found;
@@ -43,7 +46,7 @@ export class LogCompaction {
     this.#through = base.index;
   }
 
-  /** The log no longer needs entries up to here. */
+  /** The index up to which the log's entries may be removed. */
   get through(): LogIndex {
     return this.#through;
   }
@@ -53,7 +56,7 @@ export class LogCompaction {
     return this.#next !== null;
   }
 
-  /** Never decreases. `end`: the point at `through`, if the log ends there. */
+  /** Allows removal up to `through`; a lower value is ignored. Pass the log's `end` if the log ends at `through`. */
   raise(through: LogIndex, end: ChainPoint | null = null): void {
     if (through <= this.#through) return;
     this.#end = end;
@@ -61,14 +64,14 @@ export class LogCompaction {
     this.#lookUp();
   }
 
-  /** Called when a write begins. */
+  /** Returns the deletions that the write which is about to start should include; null for none. */
   take(): Compacted | null {
     const next = this.#next;
     this.#next = null;
     return next;
   }
 
-  /** The removal is durable. */
+  /** Reports that the write with these deletions is durable, and looks for more blocks to remove. */
   done({ base }: Compacted): void {
     this.#base = base;
     this.#isUnderWay = false;
@@ -88,11 +91,12 @@ export class LogCompaction {
       if (this.#through > through) this.#lookUp();
       else this.#reclaim();
     };
-    // A disk that cannot be read is noticed elsewhere. The log keeps its length until `through` increases again.
+    // Ignore a failed read, which other reads of the log will report. Compaction resumes when `through` increases
+    // again.
     findWholeBlocks(this.#engine, this.#base, through, this.#end).then(found, () => found(null));
   }
 
-  /** Once for everything that can be removed now. */
+  /** Asks the database to free the space of the deleted blocks. Called once, when no more blocks can be removed. */
   #reclaim(): void {
     if (this.#holdsRoom) this.#engine.reclaim(FIRST_KEY, stateKey(this.#base.index));
     this.#holdsRoom = false;
@@ -100,7 +104,8 @@ export class LogCompaction {
 }
 
 /**
- * Returns the first blocks after `base` that end at or below `through`; null if there are none. `end`: as for `raise`.
+ * Returns the keys of the first blocks after `base` that end at or below `through`, and the resulting base; null if
+ * there are none. `end` is the log's end if the whole log may be removed.
  */
 async function findWholeBlocks(
   engine: KeyValueEngine,
@@ -108,13 +113,14 @@ async function findWholeBlocks(
   through: LogIndex,
   end: ChainPoint | null,
 ): Promise<Compacted | null> {
-  // The last state record of the removed part may still exist, because it was the newest one then.
+  // Start at the state record for `base`. It may still exist, because it was the newest when the base was last moved.
   const keys = await engine.keys(stateKey(base.index), blockKey(through), KEYS_A_WRITE);
-  // All blocks are removed. Then their ends need not be read, which may be impossible for a damaged one.
+  // The whole log is removed, so the new base is known without reading a block, which might be damaged.
   if (end !== null && keys.length < KEYS_A_WRITE) {
     return { base: end, deletes: [...keys, stateKey(end.index)] };
   }
-  // The last block may end above. A damaged one is removed with those around it, because a snapshot has its content.
+  // Search backwards for the last readable block that ends at or below `through`. Damaged blocks before it are removed
+  // too, because a snapshot has their content.
   for (let count = keys.length; count > 0; count -= 1) {
     const key = keys[count - 1] ?? blockKey(0);
     const last = firstIndexOf(key) < 0 ? null : await endOfBlock(engine, key);
@@ -125,7 +131,7 @@ async function findWholeBlocks(
   return null;
 }
 
-/** Returns null if the block is damaged. */
+/** Returns the chain point at the end of the block under `key`; null if the block is missing or damaged. */
 async function endOfBlock(engine: KeyValueEngine, key: Uint8Array): Promise<ChainPoint | null> {
   const [record] = await engine.range(key, key, 1, false);
   const decoded = record === undefined ? null : decodeBlock(record.value);

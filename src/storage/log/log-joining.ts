@@ -1,10 +1,10 @@
 /**
- * Makes sure that the log continues the snapshots. The newest snapshot decides, because only that one may have come
- * from another node.
+ * Makes sure that the log continues where a snapshot ends. The newest snapshot decides, because only the newest may
+ * have come from another node.
  *
  *   log                base ├──────────────┤ end
  *   newest snapshot              ▲                   in the log: both stay as they are
- *                                ▲       ▲           beyond its end, or in place of another entry: the log begins anew there
+ *                                ▲       ▲           beyond its end, or with another term: the log is reset
  *                      ▲                             below its base: of no use
  */
 import type { LogIndex, Position } from '../../raft/contract/types.ts';
@@ -14,8 +14,9 @@ import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 
 /**
- * Returns the snapshot behind which the log has to begin anew; null if the log continues it. Drops snapshots that are
- * of no use. Rejects with RECOVERING if there is nothing from which the log could continue.
+ * Returns the snapshot after which the log must be restarted; null if the log already continues the newest snapshot.
+ * Drops snapshots that are too old or damaged. Rejects with RECOVERING if the log is compacted and no snapshot covers
+ * the removed entries.
  */
 export async function snapshotAhead(
   log: LogScan,
@@ -28,7 +29,7 @@ export async function snapshotAhead(
     const { id, last } = manifest;
     if (holds(log, last)) return null;
     if (last.index <= commitHint) throw corrupt(`snapshot ${id} does not match the committed log`);
-    // The log is removed in favour of this snapshot, so all of it is checked first.
+    // Verify every chunk of the snapshot first, because the log will be deleted in its favour.
     if (await snapshots.isWhole(manifest)) return manifest;
     warn(`snapshot ${id} is damaged`);
     snapshots.forget(manifest);
@@ -37,7 +38,7 @@ export async function snapshotAhead(
   return null;
 }
 
-/** A log and a snapshot that have the same position are equal up to it. */
+/** Whether the log contains this position. If so, log and snapshot are equal up to it (Log Matching). */
 function holds({ base, terms, end }: LogScan, { index, term }: Position): boolean {
   if (index === base.index) return term === base.term;
   return index <= end.index && terms.findLast((run) => run.from <= index)?.term === term;

@@ -23,7 +23,7 @@ export interface OpenLogOptions {
   readonly engine: KeyValueEngine;
   readonly files: FileEngine;
   readonly snapshots: SnapshotFiles;
-  /** 32 hex digits. The log of another directory does not fit. */
+  /** The directory's incarnation, as 32 hex digits. It seeds the hash chain, so another directory's log is rejected. */
   readonly incarnation: string;
   readonly genesisMembership: Membership;
   readonly schedule: Schedule;
@@ -58,7 +58,7 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const snapshot = await snapshotAhead(scan, log.state.commitHint, snapshots, options.warn);
   if (snapshot !== null) {
     await beginAnew(log, snapshot, options.incarnation);
-    // Opens the log again, as after a crash at this point.
+    // Open the reset log from the start, as a restart after a crash at this point would.
     return openLog(options);
   }
   const { state } = log;
@@ -89,14 +89,14 @@ function freshState(start: ChainPoint): StateRecord {
 }
 
 /**
- * Without changes of members, all are the same. Otherwise the state record must have the membership at the base; a
- * snapshot has that at its own end.
+ * Returns the membership to assume at the log's base: the genesis membership if the log was never compacted, and
+ * otherwise that of the newest snapshot. Membership entries in the log override it.
  */
 function membershipAt(base: LogIndex, { snapshots, genesisMembership }: OpenLogOptions): Membership {
   return (base === 0 ? undefined : snapshots.manifests[0]?.membership) ?? genesisMembership;
 }
 
-/** The commit hint must not be beyond the end of the log. */
+/** Returns the state record adjusted to the scanned log: its end, and a commit hint between base and end. */
 function stateAt(scan: LogScan, record: StateRecord): StateRecord {
   const commitHint = Math.max(scan.base.index, Math.min(record.commitHint, scan.end.index));
   return { ...record, end: scan.end, commitHint };

@@ -14,26 +14,26 @@ import { readBlockAt, readBlocks } from './log-records.ts';
 import { corrupt, unsupported } from '../contract/refusals.ts';
 
 /**
- * Consecutive blocks are fetched together. With small writes a block is a single entry, and one disk access for each
- * made up most of the time of a restart. Checking a page blocks the event loop for about 2 ms.
+ * Minimum number of bytes to read when fetching consecutive blocks. With small writes a block is a single entry, and
+ * one disk access per block took most of a restart's time. Checking a page blocks the event loop for about 2 ms.
  */
 const PAGE_BYTES = 64 * 1024;
 /**
- * The share of the cache that is dropped at once. A Map whose first entry is deleted again and again takes ever longer
- * to find the next one.
+ * The fraction of a full cache that is evicted at once. Evicting single blocks would be slow: a Map whose first entry
+ * is deleted again and again takes ever longer to find its new first entry.
  */
 const DROPPED_SHARE = 1 / 4;
 
 export class LogReader {
   readonly #engine: KeyValueEngine;
   readonly #cacheBytesMax: number;
-  /** By first index; the least recently used comes first. */
+  /** Cached blocks by their first index, least recently used first. */
   readonly #cache = new Map<LogIndex, Block>();
   #cacheBytes = 0;
   #latest: Block | null = null;
   /**
-   * Increases when a truncation begins and again when it is done, so it is odd during one. A lookup that overlapped
-   * with a truncation proves nothing.
+   * Incremented when a truncation begins and again when it is durable, so it is odd during a truncation. A read that
+   * overlapped with a truncation must not cache its blocks or report missing blocks as damage.
    */
   #truncations = 0;
   /** Entries at or below this index are not read. */
@@ -51,7 +51,7 @@ export class LogReader {
     const truncations = this.#truncations;
     const entries: Entry[] = [];
     let bytes = 0;
-    // A reader that continues where the last one stopped needs no lookup.
+    // If this read continues after the block that was read last, skip the search for the first block.
     let last = this.#latest?.end.index === from - 1 ? this.#latest : null;
     for (let next = from; next <= to && (entries.length === 0 || bytes < bytesMax); ) {
       const block: Block | null =
@@ -107,27 +107,28 @@ export class LogReader {
     return block;
   }
 
-  /** Everything up to `base` is about to be deleted, so its cached blocks are no longer used. */
+  /** Stops reads at or below `base`, because those entries are about to be deleted. */
   letGo(base: LogIndex): void {
     this.#base = base;
   }
 
   /**
-   * Call this before a batch that removes entries is written: a reader may see the batch before the log hears that it
-   * is durable.
+   * Marks the start of a truncation. Call this before its batch is written: a read may see the batch before the write's
+   * callback runs.
    */
   truncating(): void {
     this.#truncations += 1;
   }
 
-  /** Everything at or above `from` has been removed. */
+  /** Marks the end of a truncation, and drops the cached blocks with entries at or above `from`. */
   truncated(from: LogIndex): void {
     this.#truncations += 1;
     for (const block of this.#cache.values()) if (block.end.index >= from) this.#drop(block);
   }
 
   /**
-   * Readers go from block to block, so this looks for the block that begins at the index, then at the one read last.
+   * Returns the cached block with `index`, or null. Checks only the block that begins at `index` and the block that was
+   * read last, which is enough for sequential reads.
    */
   #cached(index: LogIndex): Block | null {
     const beginning = this.#cache.get(index);

@@ -5,15 +5,15 @@
  *
  *   b1 b11 s20 │ b21 s25 │ b26 s26 │ …
  *
- * So each write goes after all earlier ones. LevelDB merges new data with all older data that overlaps it. When the
- * state record had one fixed key, it was in every table, and LevelDB wrote the log 2.4 times.
+ * So the keys of each write sort after those of all earlier writes, and LevelDB has no overlapping tables to merge.
+ * When the state record had one fixed key, every table contained that key, and LevelDB wrote the log 2.4 times.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import { blockKey, FIRST_KEY, firstIndexOf, INDEX_MAX, keyBehind, LAST_KEY, stateKey } from './keys.ts';
 import { type DecodedState, decodeState } from './state-record.ts';
 
-/** There is at most one state record for each block. */
+/** Number of records to read backwards to be sure of finding a block: at most one state record follows each block. */
 const RECORDS_A_BLOCK = 2;
 /** How many keys are collected at a time when the end of the log is removed. */
 const PAGE_KEYS = 128;
@@ -36,7 +36,7 @@ export async function readBlocks(
   }
 }
 
-/** Returns the last block that begins at or before the index: no other block can hold it. */
+/** Returns the last block that begins at or before `index`, which is the only block that can contain `index`. */
 export async function readBlockAt(
   engine: KeyValueEngine,
   index: LogIndex,
@@ -57,13 +57,13 @@ export async function keysFrom(engine: KeyValueEngine, first: LogIndex): Promise
   }
 }
 
-/** Reads the newest state record. If the last record is a block, its state record was lost. */
+/** Reads the newest state record, the last in key order. Reports `absent` if the log is empty or ends with a block. */
 export async function readState(engine: KeyValueEngine): Promise<DecodedState> {
   const [last] = await engine.range(FIRST_KEY, LAST_KEY, 1, true);
   return last === undefined || isBlock(last) ? { kind: 'absent' } : stateOf(last);
 }
 
-/** Decodes a state record. A sound record under the key of another one counts as damaged. */
+/** Decodes a state record. A valid record whose key does not match its `end` counts as damaged. */
 export function stateOf({ key, value }: EngineRecord): DecodedState {
   const found = decodeState(value);
   const isInPlace = found.kind !== 'sound' || Buffer.compare(key, stateKey(found.state.end.index)) === 0;

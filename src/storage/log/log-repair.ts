@@ -1,4 +1,4 @@
-/** What opening a log writes, after recovery.ts has accepted it. Each step is durable before the next one begins. */
+/** The writes made while opening a log that recovery.ts has accepted. Each step is durable before the next begins. */
 import { chainBehind } from '../contract/chain.ts';
 import type { EngineBatch, FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
 import { FIRST_KEY, LAST_KEY, stateKey } from './keys.ts';
@@ -51,8 +51,8 @@ export async function beginAnew(
 }
 
 /**
- * Everything that opening the log has verified is durable, because LevelDB rewrites its own log when it opens. So the
- * new watermark covers all of it.
+ * Sets the watermark to `writes` and `end`, unless it is there already. Everything that was read while opening the log
+ * is durable and may be recorded, because LevelDB flushes its write-ahead log when it opens.
  */
 export async function recordEnd(
   files: FileEngine,

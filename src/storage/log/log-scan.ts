@@ -1,7 +1,7 @@
 /**
- * Reads the whole log once, a page at a time, and checks everything after its base: the seal, the key, the place and
- * the link of each record. It stops at the first record that does not continue the one before it. recovery.ts decides
- * what that means.
+ * Reads the whole log once, a page at a time, and verifies each record after the base: its checksum, its key and its
+ * link in the hash chain. Stops at the first record that does not continue the previous record. recovery.ts decides
+ * whether the node may start.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
@@ -27,10 +27,10 @@ export type ScanStop =
 export interface LogScan {
   /** Where the scan began. */
   readonly base: ChainPoint;
-  /** The last point up to which everything is sound. */
+  /** The chain point up to which the log is intact. */
   readonly end: ChainPoint;
   readonly stop: ScanStop;
-  /** Those of the requested points at which a block ends. */
+  /** The chain points at the indexes that the caller asked about, for those indexes at which a block ends. */
   readonly points: ReadonlyMap<LogIndex, ChainPoint>;
   readonly terms: readonly TermRun[];
   readonly memberships: readonly MembershipAt[];
@@ -80,8 +80,8 @@ class Findings {
   }
 
   /**
-   * Each write left a state record after its last block, and deleted all that followed that block. So a state record
-   * with a lower count than the one before it should have been deleted.
+   * Verifies a state record. Each write stores one after its last block and deletes all records beyond it. So the write
+   * counts must increase in key order; a lower count means that a truncated record has reappeared.
    */
   #takeState(record: EngineRecord): ScanStop | null {
     const found = stateOf(record);

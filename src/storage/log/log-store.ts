@@ -20,20 +20,26 @@ import { encodeState, type StateRecord } from './state-record.ts';
 import type { DurableWatermark, Schedule } from './watermark.ts';
 
 /**
- * A block is read and checked as a whole. This size is small enough for one append message, and large enough for a busy
- * turn.
+ * Size limit of a block of entries, in bytes. A block is read and checked as a whole. This size is small enough for one
+ * append message, and large enough for the entries of a busy turn.
  */
 export const BLOCK_BYTES_MAX = 256 * 1024;
 /** The size of the block cache for followers that lag behind: a handful of append messages. */
 export const CACHE_BYTES_MAX = 4 * 1024 * 1024;
-/** The size of one put, or a few. An entry can hold the requests of hundreds of clients. */
+/**
+ * Batches up to this many bytes count as small for the watermark, which records small batches less often. The limit is
+ * in bytes because one entry can hold the requests of hundreds of clients.
+ */
 const SMALL_BYTES_MAX = 1_024;
 /**
  * After this long without writes, the log writes a batch of its own to delete compacted blocks, because the space may
  * be needed.
  */
 const IDLE_MS = 1_000;
-/** The pause between two such batches. With small writes, a gigabyte of log is a million blocks. */
+/**
+ * Pause between the batches that an idle log writes to delete compacted blocks. It is short because, with small writes,
+ * a gigabyte of log is a million blocks.
+ */
 const OWN_EVERY_MS = 50;
 
 export interface DurableLogOptions {
@@ -66,17 +72,17 @@ export class DurableLog implements LogStore {
   readonly #watermark: DurableWatermark;
   readonly #blockBytesMax: number;
   readonly #schedule: Schedule;
-  /** This record is durable, and so is everything up to its `end`. */
+  /** The newest durable state record. All entries up to its `end` are durable too. */
   #state: StateRecord;
-  /** Increases when blocks are about to be deleted and again when they are, so it is odd in between. */
+  /** Incremented before and after each batch that deletes blocks, so it is odd while such a batch is in flight. */
   #shape = 0;
   #busy = false;
   /** The log is writing a batch of its own, to delete compacted blocks. */
   #isOwn = false;
-  /** The write that arrived during such a batch. */
+  /** Starts the caller's write that arrived while the log was writing its own compaction batch; null for none. */
   #afterOwn: (() => void) | null = null;
   #awaitsIdleness = false;
-  /** Nobody else has written since the log's last batch of its own. */
+  /** True if no caller has written since the log last wrote a compaction batch of its own. */
   #isIdle = false;
   /** The callback of the last call to `compact`. */
   #gone: (base: LogIndex) => void = () => {};
@@ -105,9 +111,7 @@ export class DurableLog implements LogStore {
     return this.#state.writes;
   }
 
-  /**
-   * The log was closed without a failure, so another one may be opened on the same engine. After a failure none may.
-   */
+  /** Whether the log was closed without a failure. Only then may another log be opened on the same database. */
   get isReleased(): boolean {
     return this.#released;
   }
@@ -148,7 +152,7 @@ export class DurableLog implements LogStore {
     const { commitHint } = this.#state;
     this.#isOwn = true;
     this.#isIdle = true;
-    // A failure is reported to the next writer. Nobody depends on this batch itself.
+    // Ignore the result of this compaction-only batch: a failure is stored and reported to the next `write`.
     this.#write({ seq: 0, append: [], truncateFrom: null, hardState: null, commitHint }, () => {
       const next = this.#afterOwn;
       this.#isOwn = false;
@@ -185,7 +189,7 @@ export class DurableLog implements LogStore {
       if (error !== null) return done(error, { bytes: 0, next: null, damagedAt: null });
       const { bytes, sound, goesOn, damagedAt } = checked;
       const next = { after: sound, shape };
-      // Blocks that were deleted during the check are not missing.
+      // Report no damage if a batch deleted blocks during the check: those blocks would look as if they were lost.
       if (shape % 2 === 1 || this.#shape !== shape) return done(null, { bytes, next, damagedAt: null });
       done(null, { bytes, next: goesOn ? next : null, damagedAt });
     });
@@ -234,7 +238,7 @@ export class DurableLog implements LogStore {
       { key: stateKey(state.end.index), value: encodeState(state) },
     ];
     const deletes = [...(compacted?.deletes ?? []), ...(cut?.deletes ?? [])];
-    // A reader may see the batch before the callback says that it is durable.
+    // Tell the reader about removed entries before writing: a read may see the batch before its callback runs.
     this.#reader.letGo(state.base.index);
     if (cut !== null) this.#reader.truncating();
     const isSmall = cut === null && write.hardState === null && bytesOf(puts) <= SMALL_BYTES_MAX;
@@ -271,7 +275,10 @@ export class DurableLog implements LogStore {
     });
   }
 
-  /** If the truncation ends inside a block, the entries that stay are written again under the same key. */
+  /**
+   * Plans a truncation from index `from`. If `from` is inside a block, that block is rewritten with the entries before
+   * it.
+   */
   async #planCut(from: LogIndex): Promise<{ readonly cut: Cut; readonly whole: ChainPoint }> {
     const block = await this.#reader.blockAt(from);
     if (block === null) throw corrupt(`the block with index ${from} is missing from the log`);
@@ -285,7 +292,7 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * A failure is final: LevelDB would go on to acknowledge writes that it then loses, so nothing is written after it.
+   * Records a failure and stops all further writes: after a failure LevelDB may acknowledge writes that it then loses.
    */
   #fail(error: Error): void {
     this.#failure ??= ioFailed('the log could not be written', error);
@@ -303,7 +310,7 @@ function bytesOf(records: readonly EngineRecord[]): number {
   return records.reduce((sum, { value }) => sum + value.length, 0);
 }
 
-/** Refuses to write what the next start would refuse to open. */
+/** Asserts that the write leaves no gap and no entry of a future term. The next start would refuse such a log. */
 function assertContinues({ truncateFrom, append, hardState }: Write, state: StateRecord): void {
   const end = Math.min(state.end.index, (truncateFrom ?? Infinity) - 1);
   assert.equal(append[0]?.index ?? end + 1, end + 1, 'an append continues the log');

@@ -1,18 +1,17 @@
 /**
- * Decides whether an opened log contains everything that was acknowledged. The rules form one table, and the first rule
- * that holds decides.
+ * Decides whether an opened log contains everything that was acknowledged. The first rule in `RULES` that matches gives
+ * the reason to refuse the log.
  *
  * Two records say what the log must contain. The watermark is outside LevelDB and a few batches behind. The state
  * record is inside LevelDB and exact, since every batch contains one. Neither is ever ahead of what was durable. So if
- * one of them has seen something that the log does not show, it was lost, and the node does not start: one of its votes
- * or acknowledgements could count twice.
+ * either record shows more than the log has, data was lost. The node must then not start with this log, because it
+ * could vote twice or contradict an acknowledgement.
  *
  * The node also does not start if there is damage after the end that the state record names. That is no torn write,
  * because a batch is stored as a whole or not at all. It means that a later batch was lost, perhaps with a vote.
  *
- * Entries below the base cannot be checked any more. A watermark below the base still counts batches, but says nothing
- * about the entries: either a batch that the watermark did not cover yet compacted the log, or the log was started
- * anew.
+ * Entries below the base cannot be checked any more. If the watermark's end is below the base, only its write count is
+ * compared. That happens when a batch after the watermark compacted the log, or when the log was reset to a snapshot.
  */
 import type { QuorateError } from '../../wire/errors.ts';
 import { type ChainPoint, samePoint } from '../contract/chain.ts';
@@ -26,7 +25,7 @@ export interface Evidence {
   readonly slots: ReadSlots | null;
   readonly state: DecodedState;
   readonly scan: LogScan;
-  /** The `chainStart` of this directory. */
+  /** The chain point before the first entry, derived from this directory's incarnation (`chainStart`). */
   readonly start: ChainPoint;
 }
 
@@ -55,12 +54,12 @@ const RULES: readonly Rule[] = [
     refusal: () => corrupt('the record of term and vote fails its checks'),
   },
   {
-    // Every block was written together with a state record that comes after it.
+    // Blocks without a state record mean data loss: every batch with blocks ends with a state record.
     holds: ({ state, scan }) => state.kind === 'absent' && (scan.end.index > 0 || scan.stop.kind !== 'end'),
     refusal: () => recovering('the record of term and vote is missing'),
   },
   {
-    // LevelDB lost whole batches, perhaps with a vote.
+    // The watermark has counted more batches than the database has: LevelDB lost whole batches, perhaps with a vote.
     holds: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),
     refusal: ({ watermark, record }) =>
       recovering(`the log's database is at write ${record?.writes ?? 0} of at least ${watermark?.writes}`),
@@ -90,7 +89,7 @@ const RULES: readonly Rule[] = [
   },
 ];
 
-/** Returns null if the log is what was written here. */
+/** Returns why the node must not start with this log; null if the log is complete and intact. */
 export function refusalOf(evidence: Evidence): QuorateError | null {
   const watermark = evidence.slots?.newest ?? null;
   const record = evidence.state.kind === 'sound' ? evidence.state.state : null;

@@ -25,8 +25,8 @@ import {
 import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
 
 /**
- * The same as the version of blocks. So a block under the key of a state record counts as damage, not as another
- * version.
+ * Format version of state records. It equals the version of blocks, so that a block found under the key of a state
+ * record is reported as damage, not as an unsupported version.
  */
 export const STATE_VERSION = BLOCK_VERSION;
 
@@ -45,7 +45,8 @@ export interface StateRecord {
   /** The end of the log when this record was written. */
   readonly end: ChainPoint;
   /**
-   * The hash of `chainStart`, which identifies the directory. After a compaction the chain no longer leads back to it.
+   * The hash of `chainStart`, which identifies the directory. It is stored here because the hash chain of a compacted
+   * log no longer reaches back to its start.
    */
   readonly origin: Uint8Array;
 }

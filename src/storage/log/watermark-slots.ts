@@ -19,9 +19,9 @@ export const SLOT_BYTES = 4_096;
 const END_AT = SEAL_BYTES + 16;
 
 export interface Watermark {
-  /** Counts the slots written, from 0. The slot with the highest number is the newest. */
+  /** Number of this watermark update, from 0. Of the two slots, the one with the higher number is newer. */
   readonly sequence: number;
-  /** The `writes` of the state record at `end`. */
+  /** The number of batches that were durable when this watermark was recorded. */
   readonly writes: number;
   readonly end: ChainPoint;
 }
@@ -48,12 +48,12 @@ export function encodeSlot(watermark: Watermark): Uint8Array {
   return slot;
 }
 
-/** Both slots for a directory in which nothing has been written yet. */
+/** Returns the initial content of the watermark file, for a directory whose log is still empty. */
 export function freshSlots(start: ChainPoint): Uint8Array {
   return bothSlots({ writes: 0, end: start });
 }
 
-/** The content of a whole file with this watermark only. */
+/** Returns the content of a watermark file that has this watermark in both slots. */
 export function bothSlots(watermark: Pick<Watermark, 'writes' | 'end'>): Uint8Array {
   return Buffer.concat([0, 1].map((sequence) => encodeSlot({ sequence, ...watermark })));
 }

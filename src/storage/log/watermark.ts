@@ -1,16 +1,15 @@
 /**
- * Keeps the watermark file a little behind the log, and never ahead of it. Every second large batch is recorded,
- * together with the one before it, in the pause until the next batch begins. The last batch is recorded after a short
- * rest.
+ * Keeps the watermark file a little behind the log, and never ahead of it. The watermark is updated after every second
+ * large batch, before the next batch begins. The last batch is recorded after a short idle time (`REST_MS`).
  *
  *   batch       ── N ──┐ ── N+1 ──┐        ── N+2 ──┐ ── N+3 ──┐          ── N+4 ──┐  rest
  *   watermark                     └─ N+1 ─┐                    └─ N+3 ─┐            ······─ N+4 ─
  *
- * Of small batches, such as those of a client that sends one request after another, every eighth is recorded. Each
- * recording costs a sync. What matters is how much data only the log itself can vouch for after a crash.
+ * For small batches, such as those of a client that sends one request after another, the watermark is updated after
+ * every eighth batch. Each update costs a sync; in return it limits how much data could be lost unnoticed.
  *
- * No acknowledgement waits for the watermark. A new batch does wait if too much before it is not recorded. Before a
- * truncation the watermark is lowered first; otherwise a crash in between would look like a loss.
+ * No acknowledgement waits for the watermark. A new batch does wait if too many earlier batches are unrecorded. Before
+ * a truncation the watermark is lowered; otherwise a crash in between would look like data loss.
  */
 import assert from 'node:assert/strict';
 import type { ChainPoint } from '../contract/chain.ts';
@@ -18,21 +17,21 @@ import type { FileEngine } from '../contract/interfaces.ts';
 import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './watermark-slots.ts';
 
 /**
- * After a rest of this length the last batches are recorded too. If a batch was written meanwhile, the rest begins
- * again.
+ * Idle time, in milliseconds, after which the watermark is updated to cover the last batches. If a batch is written
+ * meanwhile, the wait starts again.
  */
 export const REST_MS = 10;
 
 /**
- * At this count the next batch has to wait. So after a crash at most two large batches are above the watermark, or
- * eight batches of which one is large.
+ * Limit for the weight of the batches that the watermark does not cover yet; at the limit the next batch must wait. So
+ * after a crash at most two large batches are above the watermark, or eight batches of which one is large.
  */
 const UNRECORDED_MAX = 8;
 const LARGE_BATCH = UNRECORDED_MAX - 1;
 
 /** A batch that is durable. */
 export interface Recordable {
-  /** The `writes` of the state record at `end`. */
+  /** The number of batches written since the directory was created, including this batch. */
   readonly writes: number;
   readonly end: ChainPoint;
   /** The batch has a few requests at most, no new term or vote, and no truncation. */
@@ -47,7 +46,7 @@ export interface WatermarkOptions {
   readonly schedule: Schedule;
   /** The current content of the file. */
   readonly written: Watermark;
-  /** Called before any waiting callback continues. A failed sync is as final as a failed batch. */
+  /** Called when a watermark write fails, before any waiting callback runs. That is as fatal as a failed batch. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -58,9 +57,11 @@ export class DurableWatermark {
   /** The newest slot on disk. */
   #written: Watermark;
   #writing: Watermark | null = null;
-  /** What is durable in the log, and so may be recorded. */
+  /** The log's durable write count and end, which the next watermark update will record. */
   #durable: Pick<Watermark, 'writes' | 'end'>;
-  /** The batches that are not recorded yet. A small one counts as 1, a large one as `LARGE_BATCH`. */
+  /**
+   * Weight of the batches that the watermark does not cover yet: 1 for a small batch, `LARGE_BATCH` for a large one.
+   */
   #unrecorded = 0;
   #afterWriting: (() => void) | null = null;
   #restScheduled = false;
@@ -74,11 +75,11 @@ export class DurableWatermark {
     this.#durable = options.written;
   }
 
-  /** Calls `start` when a batch may begin: at once, unless too much before it is not recorded yet. */
+  /** Calls `start` when the next batch may be written: at once, unless the watermark must first catch up. */
   admit(start: () => void): void {
     if (this.#unrecorded < UNRECORDED_MAX) return start();
     this.#whenIdle(() => {
-      // The write that just ended may have begun before most of the batches were durable.
+      // Check again: the watermark update that just ended may have begun before most of the batches were durable.
       if (this.#unrecorded < UNRECORDED_MAX || this.#stopped) start();
       else this.#sync(start);
     });
@@ -92,13 +93,13 @@ export class DurableWatermark {
     else this.#rest();
   }
 
-  /** Call this before a truncation down to `end`. `done` is called when the file no longer covers anything after it. */
+  /** Lowers the watermark to `end` before a truncation. Calls `done` when the lower watermark is durable. */
   lower(end: ChainPoint, done: () => void): void {
     this.#durable = { writes: this.#durable.writes, end };
     this.#whenIdle(() => this.#sync(done));
   }
 
-  /** Records everything that is durable. Call it only while no batch is being written. */
+  /** Updates the watermark to cover every durable batch. Call it only while no batch is being written. */
   flush(done: () => void): void {
     this.#whenIdle(() => {
       if (this.#unrecorded > 0) this.#sync(done);
@@ -106,7 +107,7 @@ export class DurableWatermark {
     });
   }
 
-  /** Nothing is written after this call, even if a timer is still running. */
+  /** Stops watermark updates from timers and new batches, including timers that are already running. */
   stop(): void {
     this.#stopped = true;
   }
@@ -152,8 +153,8 @@ export class DurableWatermark {
       this.#afterWriting = null;
       done();
       after?.();
-      // Batches that became durable during this write may be the last for a long time, and their rest may be over
-      // already.
+      // Restart the idle timer for batches that became durable during this update. Their timer may have fired already,
+      // and no further batch may come for a long time.
       if (this.#unrecorded > 0) this.#rest();
     });
   }

@@ -3,7 +3,7 @@ import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
 
 export type { SnapshotManifest };
 
-/** Large enough that a sync for each chunk costs little, and small enough for one message between nodes. */
+/** Size of a snapshot chunk, in bytes: large enough that one sync per chunk is cheap, small enough for one message. */
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 
 export type SnapshotFacts = Omit<SnapshotManifest, 'id' | 'bytes' | 'chunks'>;
@@ -14,35 +14,36 @@ export interface SnapshotStore {
    * cluster.
    */
   readonly chunkBytes: number;
-  /** The snapshots with a sound manifest that end where the log can continue, newest first. */
+  /** The usable snapshots, newest first: their manifest is valid, and they do not end before the log's base. */
   readonly manifests: readonly SnapshotManifest[];
   /** The ids of snapshots that have data but no manifest yet. */
   readonly unfinished: readonly string[];
   /** A snapshot was found damaged, and no new one has been finished since. */
   readonly hasLost: boolean;
-  /** Begins a snapshot of this node's own state. There is one at a time, so this abandons an unfinished one. */
+  /** Begins a snapshot of this node's own state. Only one is written at a time, so an unfinished one is abandoned. */
   begin(id: string): SnapshotWriter;
   /**
-   * Reads a chunk and checks its CRC. Rejects with CORRUPT if it does not match. Returns null if there is no such
-   * chunk, or it was deleted.
+   * Reads a chunk and verifies its CRC. Rejects with CORRUPT on a mismatch. Returns null if there is no such chunk, or
+   * if the snapshot was deleted.
    */
   read(id: string, chunk: number): Promise<Uint8Array | null>;
   /**
-   * Begins to receive a snapshot. There is one at a time, so this abandons an unfinished one. What that one had written
-   * can be reused with `recall`, after a restart too. Rejects with CORRUPT if the manifest is invalid.
+   * Begins to receive a snapshot from another node. Only one is received at a time, so an unfinished one is abandoned.
+   * Chunks that an earlier attempt wrote can be reused with `recall`, even after a restart. Rejects with CORRUPT if the
+   * manifest is invalid.
    */
   receive(manifest: SnapshotManifest): Promise<IncomingSnapshot>;
-  /** Whether the manifest is on disk as it was written. Also true if the snapshot is no longer in `manifests`. */
+  /** Whether the snapshot's manifest file is intact on disk. Also true if the snapshot is no longer in `manifests`. */
   isListed(manifest: SnapshotManifest): Promise<boolean>;
   /** Whether all chunks are sound. This reads the whole snapshot. */
   isWhole(manifest: SnapshotManifest): Promise<boolean>;
   /** Removes a damaged snapshot from `manifests`. Its files stay until `keepOnly`. */
   forget(manifest: SnapshotManifest): void;
-  /** Deletes all other snapshots, and the remains of unfinished ones that nobody is writing. */
+  /** Deletes all snapshots except those in `ids`, and the files of unfinished snapshots that are not being written. */
   keepOnly(ids: ReadonlySet<string>): Promise<void>;
   /** Abandons an unfinished snapshot and deletes its files, once all disk operations in progress are done. */
   discard(id: string): Promise<void>;
-  /** Resolves when no disk operation is in progress, provided that nobody starts a new one. */
+  /** Resolves when the disk operations in progress are done. New operations may have started by then. */
   idle(): Promise<void>;
 }
 
@@ -53,7 +54,7 @@ export interface SnapshotWriter {
    * snapshot discarded. NO_SPACE means that the disk is full, and harms nothing else.
    */
   write(chunk: Uint8Array, done: (error: Error | null) => void): void;
-  /** Adds the snapshot to `manifests`. It stays there after a crash too. */
+  /** Writes the manifest durably, which completes the snapshot and adds it to `manifests`. */
   finish(facts: SnapshotFacts): Promise<SnapshotManifest>;
 }
 
@@ -62,15 +63,15 @@ export interface IncomingSnapshot {
   /** The first chunk that is still missing; `chunks.length` if there is none. */
   readonly next: number;
   /**
-   * Returns the chunk `next` if an earlier attempt has left it here undamaged, and counts it as written. Returns null
-   * if it must be written.
+   * Returns the chunk at position `next` if an earlier attempt left it on disk undamaged, and advances `next`. Returns
+   * null if the chunk must be fetched and written.
    */
   recall(): Promise<Uint8Array | null>;
   /**
-   * Writes the chunk `next`. `done` gets CORRUPT, at once, if the chunk does not match the manifest; nothing is changed
-   * then. It gets NO_SPACE as for an own snapshot.
+   * Writes the chunk at position `next`. If the chunk does not match the manifest, `done` gets CORRUPT at once and
+   * nothing is written. If the disk is full, `done` gets NO_SPACE and the write can be retried.
    */
   write(chunk: Uint8Array, done: (error: Error | null) => void): void;
-  /** Adds the snapshot to `manifests`. It stays there after a crash too. */
+  /** Writes the manifest durably, which completes the snapshot and adds it to `manifests`. */
   finish(): Promise<void>;
 }

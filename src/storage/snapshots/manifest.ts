@@ -26,7 +26,7 @@ export function snapshotOf(name: string): string | null {
   return FILE.exec(name)?.[1] ?? null;
 }
 
-/** An id becomes part of a file name and may come from another node, so it is checked. */
+/** Whether `id` is a valid snapshot id. Ids must be checked: they become file names and may come from another node. */
 export function isSnapshotId(id: string): boolean {
   return ID.test(id);
 }
@@ -39,7 +39,7 @@ export function isOfSameEntry(id: string, other: string): boolean {
   return lastIndexIn(id) === lastIndexIn(other);
 }
 
-/** The index of the snapshot's last entry. */
+/** Returns the index of a snapshot's last entry, with which its id begins. */
 export function lastIndexIn(id: string): LogIndex {
   return Number.parseInt(id, 10);
 }
@@ -56,7 +56,7 @@ export function decodeManifest(record: Uint8Array, chunkBytes: number): Snapshot
   return isManifest(manifest, chunkBytes) ? manifest : null;
 }
 
-/** Whether every field exists, has the right type and fits the others. */
+/** Whether `value` is a valid manifest: every field exists, has the right type and is consistent with the others. */
 export function isManifest(value: unknown, chunkBytes: number): value is SnapshotManifest {
   if (!isObject(value)) return false;
   const { id, last, bytes, chunks } = value;
@@ -72,7 +72,7 @@ export function isManifest(value: unknown, chunkBytes: number): value is Snapsho
   );
 }
 
-/** The position of a chunk in the data file: its first byte, and the one after its last. */
+/** Returns a chunk's byte range in the snapshot's data file: start inclusive, end exclusive. */
 export function chunkRange(
   manifest: SnapshotManifest,
   position: number,

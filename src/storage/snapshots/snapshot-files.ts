@@ -46,7 +46,10 @@ export class SnapshotFiles implements SnapshotStore {
   readonly #unfinished = new Set<string>();
   /** The id of the snapshot that this node is making. */
   #making: string | null = null;
-  /** Each attempt is a new object: an abandoned attempt may still finish after the same snapshot is fetched again. */
+  /**
+   * The snapshot that is being received. Each attempt gets a new object, so that an abandoned attempt that finishes
+   * late is not mistaken for a newer attempt with the same id.
+   */
   #receiving: { readonly id: string } | null = null;
   #deleting: Promise<void> = Promise.resolve();
 
@@ -72,8 +75,9 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Finds the existing snapshots, on the first call. If there were none this costs nothing, except when the log depends
-   * on a snapshot: then another process made it after the directory was examined and before it released the lock.
+   * Loads the existing snapshots, on the first call only. Skips the disk if the directory had no snapshots when it was
+   * listed, unless the log needs a snapshot (`isNeeded`): the previous process may have made one between that listing
+   * and releasing its lock.
    */
   async load(isNeeded: boolean): Promise<void> {
     if (this.#isLoaded) return;
@@ -87,13 +91,15 @@ export class SnapshotFiles implements SnapshotStore {
     this.#isLoaded = true;
   }
 
-  /** If the snapshot is received again, its undamaged chunks are reused. */
+  /**
+   * Removes a damaged snapshot from `manifests`. Its files stay, so intact chunks are reused if it is received again.
+   */
   forget(manifest: SnapshotManifest): void {
     this.#hasLost = true;
     this.#manifests = this.#manifests.filter((each) => each !== manifest);
   }
 
-  /** Removes the snapshots that end before the log begins. */
+  /** Removes from `manifests` the snapshots that end before the log's base. Their files stay. */
   forgetBelow(base: LogIndex): void {
     this.#manifests = this.#manifests.filter(({ last }) => last.index >= base);
   }
@@ -115,7 +121,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
     this.#receiving = { id: manifest.id };
     this.#unfinished.add(manifest.id);
-    // An abandoned attempt may still be writing to the same file.
+    // Wait for pending disk operations: an abandoned attempt may still be writing to the same file.
     await this.idle();
     return new ReceivedSnapshot({
       manifest,
@@ -130,7 +136,7 @@ export class SnapshotFiles implements SnapshotStore {
     const manifest = this.#manifests.find((each) => each.id === id);
     if (manifest === undefined || chunk >= manifest.chunks.length) return null;
     const found = await this.#readSound(manifest, chunk);
-    // The snapshot may have been deleted during the read.
+    // A failed read is not damage if the snapshot was deleted during the read.
     if (found !== null || !this.#manifests.includes(manifest)) return found;
     throw corrupt(`chunk ${chunk} of snapshot ${id} fails its check`);
   }
@@ -154,7 +160,7 @@ export class SnapshotFiles implements SnapshotStore {
     if (id === this.#making) this.#making = null;
     if (id === this.#receiving?.id) this.#receiving = null;
     this.#unfinished.delete(id);
-    // A write that is still in progress would create the file again.
+    // Wait for pending writes before deleting: a write in progress would create the file again.
     this.#deleting = this.#deleting.then(() => this.#files.idle());
     await this.#delete((each) => each === id && !this.#isInUse(id));
   }
@@ -177,7 +183,9 @@ export class SnapshotFiles implements SnapshotStore {
     else this.#add(manifest);
   }
 
-  /** Runs one deletion at a time. `goes` is called right before each file is deleted. */
+  /**
+   * Deletes the files of the snapshots for which `goes` is true, checked just before each file. Calls are serialized.
+   */
   async #delete(goes: (id: string) => boolean): Promise<void> {
     const deleting = this.#deleting.then(() => this.#deleteNow(goes));
     this.#deleting = deleting.catch(() => {});

@@ -1,4 +1,4 @@
-/** Files that know whether any disk operation is in progress. */
+/** A `FileEngine` wrapper that counts the disk operations in progress, so that callers can wait for them. */
 import type { FileEngine } from '../contract/interfaces.ts';
 
 export class TrackedFiles implements FileEngine {
