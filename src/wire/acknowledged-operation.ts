@@ -1,12 +1,12 @@
 /**
- * Encodes the operation of a request in a session together with the client's acknowledgement. So the acknowledgement
- * gets into every log unchanged, and costs nothing outside of sessions.
+ * Encodes the operation of a request in a session together with the client's acknowledgement of earlier replies. So the
+ * acknowledgement reaches every log unchanged, and requests without a session need no space for it.
  *
  *   offset 0   2, where an operation (operation-codec.ts) has its format, which is 1
  *          1   how far below the request's sequence number all replies are acknowledged: 2 bytes, 1 to 65,535
  *          3   the operation
  *
- * Without it nothing is acknowledged. The state machine keeps at most 1,024 replies, so 2 bytes are enough.
+ * An operation without this prefix acknowledges nothing. A session stores at most 1,024 replies, so 2 bytes are enough.
  */
 import type { Operation } from '../kv/contract/operation.ts';
 import { allocate } from './allocate.ts';
@@ -23,7 +23,8 @@ const HEADER_BYTES = 3;
 const BACK_MAX = 0xffff;
 
 /**
- * `back` is the request's sequence number minus the one up to which the client has all replies. `operation` is encoded.
+ * Prefixes an encoded operation with an acknowledgement. `back` is the request's sequence number minus the sequence
+ * number up to which the client has received all replies.
  */
 export function withAcknowledgement(back: number, operation: Uint8Array): Uint8Array {
   if (!Number.isInteger(back) || back < 1 || back > BACK_MAX) {
@@ -38,7 +39,7 @@ export function withAcknowledgement(back: number, operation: Uint8Array): Uint8A
 }
 
 export interface AcknowledgedOperation {
-  /** null if there is no acknowledgement. */
+  /** How many sequence numbers before this request the acknowledged replies end; null without an acknowledgement. */
   readonly back: number | null;
   readonly operation: Operation;
 }
@@ -62,8 +63,8 @@ export function decodeAcknowledged(
 }
 
 /**
- * Returns the number of its kind (operation-kinds.ts) without decoding the rest, or undefined if there are too few
- * bytes.
+ * Returns the kind number (operation-kinds.ts) of an encoded operation without decoding it; undefined if there are too
+ * few bytes.
  */
 export function kindOf(bytes: Uint8Array): number | undefined {
   return bytes[startOf(bytes) + 1];
@@ -71,17 +72,17 @@ export function kindOf(bytes: Uint8Array): number | undefined {
 
 const NAMES = new Map<number | undefined, string>(Object.entries(KIND).map(([name, kind]) => [kind, name]));
 
-/** Returns the name of its kind, such as `put`, without decoding the rest. An unknown kind is a `write`. */
+/** Returns the name of an encoded operation's kind, such as `put`, without decoding it; `write` if unknown. */
 export function nameOfOperation(bytes: Uint8Array): string {
   return NAMES.get(kindOf(bytes)) ?? 'write';
 }
 
-/** Whether the operation applies to a range, as a deletion may. */
+/** Whether an encoded operation targets a range of keys. Only a delete can. */
 export function isOfRange(bytes: Uint8Array): boolean {
   return ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_RANGE) !== 0;
 }
 
-/** Whether the operation is a put whose key is extended by its revision. */
+/** Whether an encoded operation is a ticket put: a put that appends the new revision to its key. */
 export function isTicket(bytes: Uint8Array): boolean {
   return kindOf(bytes) === KIND.put && ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_TICKET) !== 0;
 }

@@ -21,11 +21,11 @@ import type { ByteWriter } from './byte-writer.ts';
 import { checkKey, refuse } from './decoded.ts';
 import type { Decoded, OperationLimits } from './decoded.ts';
 
-/** These operations have no flags and conditions. */
+/** The operations whose encoding has neither flags nor conditions. */
 export type BareOperation = LeaseOperation | SessionOperation | FenceOperation;
 
 const TTL_MS_MIN = 100;
-/** 34 years. With this limit every deadline is a safe integer. */
+/** The longest time to live in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
 const TTL_MS_MAX = 2 ** 40;
 
 export function writeBareOperation(writer: ByteWriter, operation: BareOperation): void {
@@ -65,7 +65,7 @@ export function writeBareOperation(writer: ByteWriter, operation: BareOperation)
   }
 }
 
-/** The caller must check that no bytes follow. */
+/** Decodes the body of a lease, session or fence operation. The caller must check that no bytes follow. */
 export function decodeBareOperation(
   reader: ByteReader,
   type: BareOperation['type'],
@@ -125,7 +125,7 @@ function checkTtl(ttlMs: number): ReturnType<typeof refuse> | null {
   return refuse('INVALID_ARGUMENT', `a time to live is ${TTL_MS_MIN} ms to 2^40 ms`);
 }
 
-/** Whether one of them is a prefix of the other. */
+/** Whether one of the two byte strings is a prefix of the other. */
 function beginAlike(one: Bytes, other: Bytes): boolean {
   const length = Math.min(one.length, other.length);
   return one.subarray(0, length).every((byte, at) => byte === other[at]);
@@ -136,7 +136,7 @@ function writeIds(writer: ByteWriter, ids: readonly bigint[]): void {
   for (const id of ids) writer.int64(id);
 }
 
-/** A wrong length costs only one step, because nothing is read beyond the end. */
+/** Reads a list of ids. Stops at the end of the input, so a forged length cannot cause a long loop. */
 function readIds(reader: ByteReader): readonly bigint[] {
   const ids: bigint[] = [];
   const length = reader.uint16();

@@ -3,10 +3,10 @@ import { UINT53_BYTES, uint53Of } from './uint53.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Reads fields from front to back. Whether all of them existed and nothing follows is checked once at the end. Beyond
- * the end every field is zero or empty. Bytes are views of the input.
+ * Reads binary fields in order. A read past the end returns zero or empty bytes instead of throwing, so the caller
+ * checks `complete` once after the last field. Returned bytes are views of the input.
  *
- * Every node creates a reader for every write. So it has no DataView, which would double the cost.
+ * Every node creates a reader for every write, so the reader avoids a DataView, which would double its cost.
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
@@ -26,7 +26,7 @@ export class ByteReader {
     return !this.#short && this.#at === this.#end;
   }
 
-  /** Whether a field was read that does not exist. */
+  /** Whether a read went past the end of the input. */
   get short(): boolean {
     return this.#short;
   }
@@ -54,24 +54,24 @@ export class ByteReader {
 
   int64(): bigint {
     const at = this.#take(8);
-    // Usually there is no session or lease, and zero needs no DataView.
+    // Skip creating a DataView for zero, the usual value: most requests have no session or lease.
     if (at < 0 || (this.#uint32(at) === 0 && this.#uint32(at + 4) === 0)) return 0n;
     const { buffer, byteOffset } = this.#bytes;
     return new DataView(buffer, byteOffset + at).getBigInt64(0);
   }
 
-  /** Reads bytes with a length of 1 byte. */
+  /** Reads a byte string that is prefixed with a 1-byte length. */
   bytes8(): Uint8Array {
     return this.#slice(this.byte());
   }
 
-  /** Reads bytes with a length of 2 bytes. */
+  /** Reads a byte string that is prefixed with a 2-byte length. */
   bytes16(): Uint8Array {
     const at = this.#take(2);
     return at < 0 ? NOTHING : this.#slice(this.#uint16(at));
   }
 
-  /** Reads bytes with a length of 4 bytes. */
+  /** Reads a byte string that is prefixed with a 4-byte length. */
   bytes32(): Uint8Array {
     const at = this.#take(4);
     return at < 0 ? NOTHING : this.#slice(this.#uint32(at));
@@ -79,7 +79,7 @@ export class ByteReader {
 
   #slice(length: number): Uint8Array {
     const at = this.#take(length);
-    // A plain Uint8Array for any input, because `subarray` of a Buffer takes twice as long.
+    // Create a plain Uint8Array view even if the input is a Buffer, whose `subarray` takes twice as long.
     return at < 0 ? NOTHING : new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
   }
 
@@ -91,7 +91,7 @@ export class ByteReader {
     return this.#uint16(at) * 0x1_0000 + this.#uint16(at + 2);
   }
 
-  /** Returns the position of the next `count` bytes, or -1 if they do not exist. */
+  /** Advances by `count` bytes and returns the offset of the first; -1 if the input is too short. */
   #take(count: number): number {
     const at = this.#at;
     if (this.#short || at + count > this.#end) {

@@ -11,7 +11,7 @@ export class ByteWriter {
   #bytes: Uint8Array;
   #at = 0;
 
-  /** `bytes` is the final size if it is known. Otherwise the content is copied each time the memory is full. */
+  /** `bytes` is the initial buffer size. Pass the final size if it is known, to avoid copying when the buffer grows. */
   constructor(bytes: number = USUAL_BYTES) {
     this.#bytes = allocate(bytes);
   }
@@ -40,7 +40,7 @@ export class ByteWriter {
     setUint53(this.#view(), at, value);
   }
 
-  /** Without this check the number would wrap around and change its sign. */
+  /** Writes a signed 64-bit integer. Throws if the value does not fit, because it would silently wrap around. */
   int64(value: bigint): void {
     if (BigInt.asIntN(64, value) !== value) {
       throw new QuorateError('INVALID_ARGUMENT', `${value} does not fit in 64 bits`);
@@ -73,7 +73,7 @@ export class ByteWriter {
     this.#bytes.set(bytes, at);
   }
 
-  /** Returns the position for the next `count` bytes. This may replace the memory. */
+  /** Reserves `count` bytes and returns their offset. May replace `#bytes` with a larger buffer. */
   #take(count: number): number {
     const at = this.#at;
     this.#at = at + count;
@@ -85,7 +85,7 @@ export class ByteWriter {
     return at;
   }
 
-  /** Created on demand, because a simple put, the most frequent operation, does not need it. */
+  /** Returns a DataView of the buffer. It is created on demand, because a simple put does not need one. */
   #view(): DataView {
     return new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.byteLength);
   }

@@ -3,8 +3,8 @@ import { ByteReader } from './byte-reader.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Reads pieces from a stream of chunks. A piece within one chunk is read in place. One that crosses a border is copied
- * once, when all of it has arrived.
+ * Reads byte ranges from a stream that arrives in chunks. A range within one chunk is read in place. A range that spans
+ * chunks is copied once, when all of it has arrived.
  */
 export class ChunkedBytes {
   readonly #chunks: Uint8Array[] = [];

@@ -49,13 +49,13 @@ import {
 } from './shared-shapes.ts';
 import { TXN_ITEMS_READ_MAX } from './txn-room.ts';
 
-/** The number of a request. Nodes also use 0, for the whole connection. */
+/** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
 const requestId = integer(1, 2 ** 32 - 1);
 const timeoutMs = integer(0, 2 ** 31 - 1);
 const level: Shape<ReadLevel> = oneOf<ReadLevel>('linearizable', 'local', 'bounded');
 const plainLevel = oneOf<Extract<WantedLevel, string>>('linearizable', 'local');
 const bound = record<Exclude<WantedLevel, string>>({ maxStalenessMs: integer(1, 2 ** 31 - 1) });
-/** A number, or a tuple with the bound for a bounded read. */
+/** The requested read level: sent as a number, or for a bounded read as a tuple with the maximum staleness. */
 const wantedLevel: Shape<WantedLevel> = {
   toWire: (value) => (typeof value === 'string' ? plainLevel.toWire(value) : bound.toWire(value)),
   read: (from) => (from.isAtList ? bound.read(from) : plainLevel.read(from)),
@@ -111,7 +111,8 @@ const sent = clientMessage(
   }),
 );
 /**
- * Marked as pure, so that a web page, which only sends these messages, need not load the code that decodes operations.
+ * The shape for decoding client messages. The calls are marked as pure so that a bundler can drop the operation
+ * decoders from a web page, which only sends these messages.
  */
 const received = /* @__PURE__ */ clientMessage(/* @__PURE__ */ queryShape(decodeReadTxn));
 
@@ -148,7 +149,7 @@ export function decodeClientFrame(frame: Uint8Array, frameLimits: FrameLimits): 
   return unpackFrame(frame, received, withElementsMax(frameLimits));
 }
 
-/** The same for a node, which reads large frames in parts. */
+/** Opens a client's frame for decoding in parts, so that a large frame does not block the node. */
 export function openClientFrame(
   frame: Uint8Array,
   frameLimits: FrameLimits,
@@ -157,7 +158,8 @@ export function openClientFrame(
 }
 
 /**
- * The size of a small condition or step of a transaction. Reading and checking it takes as long as this many elements.
+ * Typical encoded size of a comparison or step of a transaction, in bytes. Decoding and checking one such item takes as
+ * long as decoding `TXN_ITEM_COST` frame elements.
  */
 const TXN_ITEM_BYTES = 16;
 const TXN_ITEM_COST = 6;

@@ -42,7 +42,7 @@ export type RequestId = number;
 
 export type ReadLevel = 'linearizable' | 'local' | 'bounded';
 
-/** The requested level. For `bounded` it is the maximum age of the state. */
+/** The read level that a client requests. A bounded read is requested by giving the maximum age of the state. */
 export type WantedLevel = Exclude<ReadLevel, 'bounded'> | { readonly maxStalenessMs: number };
 
 /** The kinds of events that a watch gets. */
@@ -71,32 +71,36 @@ export type ClientMessage =
       readonly id: RequestId;
       readonly timeoutMs: number;
       readonly level: WantedLevel;
-      /** The lowest revision of the state that may answer; 0 for any. */
+      /** The node must have reached at least this revision to answer the read; 0 for no minimum. */
       readonly minRevision: Revision;
       readonly query: AnyQuery;
     }
-  /** The caller no longer waits. The node may drop the request if it is not in the log yet. This also ends a watch. */
+  /**
+   * Tells the node that the client no longer waits for a request, or ends a watch. The node may drop the request if it
+   * is not in the log yet.
+   */
   | { readonly type: 'cancel'; readonly id: RequestId }
   /**
-   * Requests all changes of a range from revision `from` on, which may be in the future. The node sends batches worth
-   * `creditBytes` and then waits for more credit. So a client that stops reading costs it nothing.
+   * Starts a watch: requests all changes of a range from revision `from` on, which may be in the future. The node sends
+   * up to `creditBytes` of events and then waits for a `credit` message. This backpressure keeps the node from
+   * buffering events for a client that has stopped reading.
    */
   | {
       readonly type: 'watch';
       readonly id: RequestId;
       readonly range: KeyRange;
-      /** At least 1. */
+      /** The first revision whose changes are sent; at least 1. */
       readonly from: Revision;
       readonly filter: WatchFilter;
       /** Whether events contain the previous record. */
       readonly previous: boolean;
-      /** The interval in milliseconds at which an idle watch gets its progress; 0 for only once at the beginning. */
+      /** Interval between `progress` messages of an idle watch, in milliseconds; 0 for only one, at the start. */
       readonly progressMs: number;
       readonly creditBytes: number;
     }
-  /** The client has processed this many bytes of the watch. */
+  /** Lets the node send `bytes` more bytes of events to a watch, because the client has processed that many. */
   | { readonly type: 'credit'; readonly id: RequestId; readonly bytes: number }
-  /** Requests one more `progress`, as soon as the watch has got all changes so far. */
+  /** Requests an extra `progress` message, to be sent as soon as the watch has received all changes so far. */
   | { readonly type: 'askProgress'; readonly id: RequestId }
   | { readonly type: 'ping'; readonly nonce: number };
 
@@ -129,7 +133,7 @@ export type ServerMessage =
     }
   | {
       readonly type: 'failed';
-      /** 0 means the whole connection, which the node then closes. */
+      /** The request that failed; 0 for an error of the whole connection, which the node then closes. */
       readonly id: RequestId;
       readonly code: ErrorCode;
       readonly message: string;
@@ -151,7 +155,9 @@ export type ServerMessage =
       readonly ids: readonly RequestId[];
       readonly revision: Revision;
       readonly more: boolean;
-      /** Encoded once for all watches (watch-events.ts). Its length is subtracted from the credit. */
+      /**
+       * The events, encoded once for all watches (watch-events.ts). Their length is subtracted from the watch credit.
+       */
       readonly events: Bytes;
     }
   /** Sent whenever the leader or the members change. */
@@ -164,8 +170,8 @@ export interface Topology {
   readonly term: number;
   readonly leader: string | null;
   /**
-   * The index of the log entry that defines these members; 0 for the founders. Of two lists, the one with the higher
-   * index is newer.
+   * The index of the log entry that defines these members; 0 for the founding members. Of two member lists, the list
+   * with the higher index is newer.
    */
   readonly membersIndex: number;
   readonly members: readonly TopologyMember[];

@@ -1,4 +1,4 @@
-/** The conditions of a write, each with 1 byte type and 8 bytes number. */
+/** The type byte of each condition of a write. A condition is encoded as this byte and an 8-byte number. */
 import type { Condition } from '../kv/contract/operation.ts';
 import type { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';

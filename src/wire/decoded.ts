@@ -19,7 +19,9 @@ export function refuse(code: ErrorCode, message: string): Refused {
   return { ok: false, code, message };
 }
 
-/** `more` is the number of bytes that the state machine appends to the key. */
+/**
+ * Returns a refusal if the key is empty or too long, else null. `more` counts bytes that are appended to a ticket key.
+ */
 export function checkKey(
   key: Bytes,
   limits: OperationLimits,

@@ -9,75 +9,78 @@ const MIB = 1024 * KIB;
 export const DEFAULT_CLIENT_PORT = 7400;
 
 export const DEFAULT_LIMITS = {
-  /** bytes, 16 to 4,096. Every node keeps all keys in memory. */
+  /** Maximum size of a key, in bytes; 16 to 4,096. Every node keeps all keys in memory. */
   keyBytesMax: 4 * KIB,
-  /** bytes, 1 to 8 MiB. A large value delays all later entries in the log. */
+  /** Maximum size of a value, in bytes; 1 to 8 MiB. A large value delays all later entries in the log. */
   valueBytesMax: 1 * MIB,
-  /** bytes, 1 KiB to 16 MiB. Enough for the largest value with its key and options. The same as in etcd. */
+  /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. Fits the largest value with its key, as in etcd. */
   requestBytesMax: 1.5 * MIB,
-  /** records in a page of a scan, 1 to 10,000. A page is served in one turn of the loop. */
+  /** Maximum number of records in a page of a scan; 1 to 10,000. A page is served in one turn of the event loop. */
   pageRecordsMax: 1_000,
-  /** bytes in a page of a scan, 1 KiB to 16 MiB. A page always has at least one record. */
+  /** Maximum size of a page of a scan, in bytes; 1 KiB to 16 MiB. A page always has at least one record. */
   pageBytesMax: 1 * MIB,
-  /** clients of one node, 1 to 100,000. The operating system also limits the number of open files. */
+  /** Maximum number of client connections to one node; 1 to 100,000. The limit for open files applies too. */
   connectionsMax: 10_000,
   /**
-   * requests in flight on one connection, 1 to 65,536. The limit keeps one client from using the whole node. But the
-   * requests of a client share a disk sync, so with a lower limit a busy client would wait for an idle disk.
+   * Maximum number of requests in flight on one connection; 1 to 65,536. The limit keeps one client from occupying the
+   * whole node. Concurrent requests share a disk sync, so a lower limit would reduce a busy client's throughput.
    */
   inFlightPerConnectionMax: 1_024,
   /**
-   * watches on one connection, 1 to 65,536. Each costs the node about a hundred bytes, and a message for each change.
+   * Maximum number of watches on one connection; 1 to 65,536. Each watch costs the node about a hundred bytes, and a
+   * message for each change.
    */
   watchesPerConnectionMax: 1_024,
   /**
-   * bytes, 1 MiB to 1 TiB. The limit for clients' untaken answers, incomplete requests and watches, on a machine of 4
-   * GiB or more.
+   * Memory that a node may use for clients, in bytes; 1 MiB to 1 TiB. It covers answers that clients have not read yet,
+   * partly received requests, and watches. This default is for a machine with 4 GiB or more.
    */
   clientMemoryBytes: 768 * MIB,
 } as const;
 
-/** The upper limit for `pageRecordsMax`. A node treats a much longer list of keys as an attack. */
+/**
+ * Upper limit for `pageRecordsMax` and for the keys in one read. A node does not decode a longer list of keys in full.
+ */
 export const KEYS_IN_READ_MAX = 10_000;
 
 /** How much history every node keeps. The lower of the two limits applies. */
 export const DEFAULT_HISTORY = {
-  /** milliseconds of cluster time, 10 s to 30 days. */
+  /** How long history is kept, in milliseconds of cluster time; 10 s to 30 days. */
   keptMs: 60 * 60 * 1_000,
-  /** revisions, 1 to 1,000,000,000. */
+  /** How many revisions of history are kept; 1 to 1,000,000,000. */
   keptRevisions: 1_000_000,
 } as const;
 
-/** bytes. The tuples, headers and ids around operations in a frame. */
+/** Bytes allowed in a frame for the tuples, headers and ids around its operations. */
 const FRAME_OVERHEAD_BYTES = 512 * KIB;
 
-/** A client's frame may contain one largest request, or many small ones of the same total size; 2 MiB by default. */
+/** Returns the size limit of a client's frame, in bytes: one largest request plus overhead; 2 MiB by default. */
 export function clientFrameBytesMax(requestBytesMax: number): number {
   return requestBytesMax + FRAME_OVERHEAD_BYTES;
 }
 
 /**
- * The elements of all lists in a client's frame. Decoding one costs about 0.2 µs and 50 bytes, so 2 MiB of empty lists
- * would block a node for half a second. With this limit it is 30 ms. A request has about ten elements, and the longest
- * list of keys that a node accepts has 10,000.
+ * Maximum number of elements of all lists in a client's frame. Decoding an element costs about 0.2 µs and 50 bytes, so
+ * 2 MiB of empty lists would block a node for half a second; with this limit it is 30 ms. A request has about ten
+ * elements, and the longest list of keys that a node accepts has 10,000.
  */
 export const CLIENT_FRAME_ELEMENTS_MAX = 131_072;
 
 /**
- * A node's frame may contain one entry of the largest size, which may contain one largest request, and other messages
- * of the turn; 4 MiB by default.
+ * Returns the size limit of a frame between nodes, in bytes; 4 MiB by default. It leaves room for the largest entry,
+ * which may contain the largest request, and for the other messages of the turn.
  */
 export function peerFrameBytesMax(requestBytesMax: number): number {
   return 2 * requestBytesMax + 2 * FRAME_OVERHEAD_BYTES;
 }
 
 /**
- * bytes. The limit for a node's answer frames, which the SDK accepts: a page with its keys, or many answers of one
- * turn.
+ * Maximum size of a frame that the SDK accepts from a node, in bytes. It must fit a page of a scan with its keys, or
+ * the many answers of one turn.
  */
 export const SERVER_FRAME_BYTES_MAX: number = 64 * MIB;
 
-/** milliseconds. The duration of a call, including all retries, unless it has a `timeoutMs`. */
+/** Default timeout of a client call, in milliseconds, including all retries. A call's `timeoutMs` overrides it. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
 
 /**

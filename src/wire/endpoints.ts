@@ -7,7 +7,7 @@ export interface Endpoint {
 }
 
 const SCHEME = 'quorate://';
-/** The same over TLS. */
+/** The URL scheme for connections over TLS. */
 const SECURE_SCHEME = 'quorates://';
 
 /** The addresses of `quorate demo`, unless other ports are given. */
@@ -27,7 +27,7 @@ export function parseEndpoints(url: string): readonly Endpoint[] {
   return list.split(',').map((part) => {
     if (part.trim() === '') throw refusal(`an address is missing in "${url}"`);
     const endpoint = parseEndpoint(part.trim());
-    // `10.0.0.256` and `foo^bar` look like host names, but a WebSocket to them cannot be opened.
+    // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket refuses them.
     if (URL.canParse(`ws://${formatEndpoint(endpoint)}`)) return endpoint;
     throw invalid(part.trim(), 'the host is neither a name nor an IP address');
   });

@@ -29,7 +29,7 @@ export interface Envelope {
   readonly requests: readonly Request[];
 }
 
-/** A request with the operation as the client encoded it. In a session this includes the acknowledgement. */
+/** A request whose operation is still encoded as the client sent it, including any acknowledgement of replies. */
 export interface EncodedRequest {
   readonly session: bigint;
   readonly sequence: number;
@@ -53,19 +53,19 @@ const CALLER_HEADER_BYTES = 4;
 const REQUEST_HEADER_BYTES = 8 + 8 + 4 + 4;
 const CONFINED = 0x8000_0000;
 
-/** Entries in the log were accepted under earlier limits, so here only the format is checked. */
+/** Limits that accept any size, for decoding log entries: their sizes were checked under the limits of their time. */
 export const ANY_SIZE = { keyBytesMax: Number.MAX_SAFE_INTEGER, valueBytesMax: Number.MAX_SAFE_INTEGER };
 
 /**
- * Returns the most bytes that the request adds to an envelope. It adds fewer if its caller has other requests there.
+ * Returns an upper bound for the bytes that the request adds to an envelope. Each caller's name is stored only once.
  */
 export function requestBytes({ caller, operation }: EncodedRequest): number {
   return CALLER_HEADER_BYTES + caller.length + REQUEST_HEADER_BYTES + operation.length;
 }
 
 /**
- * `weights` are those of the leader. They are stored with the callers, so that every node applies the same limits
- * whatever its own settings are.
+ * Encodes requests as the data of one log entry. `weights` are the leader's quota weights. They are stored with the
+ * callers, so that every node applies the same quotas whatever its own settings are.
  */
 export function encodeEnvelope(
   clusterTimeMs: number,
@@ -118,7 +118,7 @@ function envelopeBytes(requests: readonly EncodedRequest[], callers: ReadonlyMap
   return bytes;
 }
 
-/** Throws if no leader can have proposed these bytes. Keys and values are views of `data`. */
+/** Decodes the data of a command entry. Throws if it is malformed. Keys and values are views of `data`. */
 export function decodeEnvelope(data: Uint8Array): Envelope {
   const view = checkedView(data);
   const count = view.getUint32(REQUESTS_OFFSET);

@@ -1,6 +1,6 @@
 /**
- * All error codes. `retryable` means that the same call may succeed later or on another node. `outcome` is the effect
- * that the code alone implies. An error can change it to `unknown`.
+ * The error codes. For each code, `retryable` means that the same call may succeed later or on another node, and
+ * `outcome` is the default for whether a failed write took effect. A single error may override it with `unknown`.
  */
 export type Outcome = 'applied' | 'not-applied' | 'unknown';
 
@@ -68,7 +68,9 @@ export const ERROR_CODES = {
 
 export type ErrorCode = keyof typeof ERROR_CODES;
 
-/** One sentence each, for docs/errors.md. A separate table, so that web pages do not load it. */
+/**
+ * The meaning of each error code, for docs/errors.md. A separate table, so that bundlers can drop it from web pages.
+ */
 export const ERROR_MEANINGS = {
   CONFLICT: 'A condition of the write did not hold.',
   FENCED: "The write's fencing token is missing or stale.",
@@ -143,7 +145,7 @@ export interface ErrorDetails {
   readonly current?: number;
   readonly limit?: number;
   readonly actual?: number;
-  /** What to do about it; printed after `hint:`. */
+  /** What the user can do about the error; printed after `hint:`. */
   readonly hint?: string;
   /** The oldest revision that can be read. */
   readonly floor?: number;
@@ -187,25 +189,25 @@ export class QuorateError extends Error {
     this.details = init.details ?? {};
   }
 
-  /** The form in HTTP answers. Without this method JSON would leave out the message, as for any Error. */
+  /** Returns the error as it appears in HTTP responses. By default, JSON would leave out the message of an Error. */
   toJSON(): Pick<QuorateError, 'code' | 'message' | 'outcome' | 'retryable' | 'details'> {
     const { code, message, outcome, retryable, details } = this;
     return { code, message, outcome, retryable, details };
   }
 
-  /** Also returns true for errors of another loaded copy of this package. */
+  /** Whether `value` is a `QuorateError`. Unlike `instanceof`, this also works across copies of this package. */
   static is(value: unknown): value is QuorateError {
     return value instanceof Error && MARK in value;
   }
 }
 
 /**
- * Creates an error without a stack trace. Errors that report events on a node are created by the thousand when a
- * cluster is overloaded. Their stack trace has no useful information, and takes ten times as long as everything else.
+ * Creates an error without a stack trace. An overloaded node creates thousands of errors for refused requests. Their
+ * stack traces are of no use, and capturing one takes ten times as long as the rest of creating the error.
  */
 export function untraced(make: () => QuorateError): QuorateError {
   const { stackTraceLimit } = Error;
-  // If the program has frozen `Error`, this has no effect.
+  // `Reflect.set` does not throw if the program has frozen `Error`; the error then simply has a stack trace.
   Reflect.set(Error, 'stackTraceLimit', 0);
   try {
     return make();

@@ -20,7 +20,7 @@ export interface FrameLimits {
 
 const packr = new Packr({ useRecords: false, useToJSON: false });
 
-/** msgpackr writes each frame to the same memory, unless it is larger. */
+/** Size of the buffer that msgpackr reuses for encoding frames, in bytes. It grows for a larger frame. */
 const MEMORY_BYTES = 64 * 1024;
 
 export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Array {
@@ -28,14 +28,14 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
     messages.map((message) => shape.toWire(message)),
     RESET_BUFFER_MODE,
   );
-  // msgpackr has allocated more memory, up to four times the frame, and would keep it.
+  // Replace msgpackr's buffer if it has grown. It can be four times the frame's size, and msgpackr would keep it.
   if (packed.buffer.byteLength > MEMORY_BYTES) packr.useBuffer(allocate(MEMORY_BYTES));
   const frame = allocate(packed.length);
   frame.set(packed);
   return frame;
 }
 
-/** One invalid message makes the whole frame invalid, because its sender is faulty or hostile. */
+/** Decodes all messages of a frame. One invalid message fails the whole frame: its sender is faulty or hostile. */
 export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: FrameLimits): Result<T[]> {
   return resultOf(() => {
     const { reader, count } = beginFrame(frame, limits);
@@ -46,7 +46,7 @@ export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: Frame
   });
 }
 
-/** Throws `Flaw` or `Malformed`, which `resultOf` converts. */
+/** Checks a frame's size and reads its number of messages. Throws `Flaw` or `Malformed`; call it within `resultOf`. */
 export function beginFrame(
   frame: Uint8Array,
   { frameBytesMax, elementsMax = frame.length }: FrameLimits,
@@ -57,7 +57,7 @@ export function beginFrame(
   const reader = new WireReader(frame, Math.min(elementsMax, frame.length));
   const count = reader.enter();
   if (count >= 0) return { reader, count };
-  // If the bytes are not a valid value at all, this throws a more precise error.
+  // The frame is not a list. Read it anyway: if it is not even valid MessagePack, that throws a more precise error.
   reader.read();
   throw new Malformed('a frame is an array of messages');
 }

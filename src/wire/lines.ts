@@ -4,8 +4,8 @@
  *   lock jobs/nightly     ~lock/jobs/nightly#0000000000000042
  *   election primary      ~election/primary#0000000000000057
  *
- * Each prefix ends with #, which names cannot contain, so none is a prefix of another. In a name # is written as %23,
- * and % as %25.
+ * Each prefix ends with #, which an escaped name cannot contain, so no prefix is a prefix of another. In a name, # is
+ * escaped as %23 and % as %25.
  */
 import type { Bytes } from '../kv/contract/operation.ts';
 import { QuorateError } from './errors.ts';
@@ -16,7 +16,7 @@ export type LineKind = 'lock' | 'election' | 'semaphore' | 'barrier' | 'queue';
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const TICKET_DIGITS = 16;
 
-/** Returns the prefix of all tickets. */
+/** Returns the key prefix under which the named lock, election or similar keeps its tickets. */
 export function lineOf(kind: LineKind, name: string): Bytes {
   if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
     throw new QuorateError('INVALID_ARGUMENT', `the name of a ${kind} must be a string that is not empty`);

@@ -1,19 +1,19 @@
 /**
  * A member's id consists of the name that an operator chose and the incarnation of its data directory, as in
- * `n3#5f0c…`. An empty directory does not know what the one before it had promised, so for Raft it is another server
- * with the same name. People, settings and certificates use only names.
+ * `n3#5f0c…`. An empty directory does not know the votes and acknowledgements of its predecessor, so for Raft it is
+ * another server with the same name. Operators, settings and certificates use only the name.
  */
 import type { MemberId } from '../raft/contract/types.ts';
 
-/** Names cannot contain it. */
+/** Separates name and incarnation in a member id. Node names cannot contain this character. */
 const SEPARATOR = '#';
 
-/** `incarnation` has 32 hex digits. */
+/** Returns the member id for a node name and the 32 hex digits of its data directory's incarnation. */
 export function memberId(name: string, incarnation: string): MemberId {
   return asMemberId(`${name}${SEPARATOR}${incarnation}`);
 }
 
-/** Use this only for text that was an id when it was stored or sent; it is not checked. */
+/** Casts text to a member id without checking it. Use it only for text that was stored or sent as an id. */
 export function asMemberId(text: string): MemberId {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
   return text as MemberId;

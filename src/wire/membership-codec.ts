@@ -70,19 +70,19 @@ function readRoster(from: ByteReader): readonly MemberRecord[] {
   return readEach(from, () => ({ id: readId(from), address: readText(from) }));
 }
 
-/** Stops at the end of the bytes, whatever the count was. */
+/** Reads a 2-byte count and that many items. Stops at the end of the input, even if the count is larger. */
 function readEach<T>(from: ByteReader, read: () => T): readonly T[] {
   const items: T[] = [];
   for (let left = from.uint16(); left > 0 && !from.short; left -= 1) items.push(read());
   return items;
 }
 
-/** Any id is accepted here, because it was checked before the entry was appended. */
+/** Reads a member id without validating its form, which was checked before the entry was appended. */
 function readId(from: ByteReader): MemberId {
   return asMemberId(readText(from));
 }
 
-/** Returns an empty text if none is left. Names are never empty. */
+/** Reads a length-prefixed string. Returns '' if it is cut short or not UTF-8; the caller refuses empty names. */
 function readText(from: ByteReader): string {
   try {
     return strictDecoder.decode(from.bytes8());
@@ -91,7 +91,7 @@ function readText(from: ByteReader): string {
   }
 }
 
-/** Empty names are refused too. */
+/** Whether the names are strictly ascending and none is empty. */
 function isAscending(ids: readonly string[]): boolean {
   return ids.every((id, place) => id > (ids[place - 1] ?? ''));
 }

@@ -1,21 +1,22 @@
 const GROUPS = 8;
-/** 64 bits. */
+/** Number of 16-bit groups in the /64 network prefix of an IPv6 address. */
 const NETWORK_GROUPS = 4;
 
-/** A socket for both families shows IPv4 addresses as IPv6 addresses. */
+/** Converts an IPv4-mapped address (`::ffff:10.0.0.7`), as a dual-stack socket reports it, to plain IPv4. */
 export function plainAddress(address: string): string {
   return address.toLowerCase().replace(/^::ffff:(?=\d+\.)/u, '');
 }
 
 /**
- * Where an address stands for a client: an IPv4 address itself, and the first 64 bits of an IPv6 address, since a machine may use
- * all addresses below those. All machines of a link share these bits of a link-local address, so that one is taken whole.
+ * Returns the part of an address that identifies a client: a whole IPv4 address, or the /64 prefix of an IPv6 address,
+ * since one machine may use any address in its /64. A link-local address is returned whole, because all machines on a
+ * link share its prefix.
  */
 export function networkOf(address: string): string {
   const plain = plainAddress(address);
   if (!plain.includes(':') || plain === '::1' || plain.startsWith('fe80:')) return plain;
   const [front = [], back = []] = plain.split('::').map((part) => part.split(':').filter(Boolean));
-  // An IPv4 address at the end stands for two groups.
+  // Count the groups that are written out. A dotted IPv4 address at the end counts as two groups.
   const given = front.length + back.length + (plain.includes('.') ? 1 : 0);
   const groups = [...front, ...Array.from({ length: GROUPS - given }, () => '0'), ...back];
   return `${groups.slice(0, NETWORK_GROUPS).join(':')}::/64`;

@@ -9,21 +9,21 @@ import { WireReader } from './wire-reader.ts';
 
 /** The size of the buffers in which a socket's data arrives. Small frames are views of them. */
 const SHARED_BYTES = 64 * 1024;
-/** A message may keep up to this many times its own size in memory. */
+/** A message is copied out of a large frame if the frame is more than this many times the message's size. */
 const SHARE_KEPT = 4;
 
-/** The fixed cost of a message, in elements. */
+/** The fixed cost of decoding a message, in units of the time to decode one list element. */
 const MESSAGE_COST = 16;
 /** Receiving and copying this many bytes costs as much as decoding one element. */
 const BYTES_PER_ELEMENT = 64;
 
 export interface FramePart<T> {
   readonly messages: readonly T[];
-  /** In elements, each about 0.2 µs. */
+  /** The work that decoding this part took, in units of one list element (about 0.2 µs). */
   readonly cost: number;
 }
 
-/** Returns the additional cost of a message of this size, for content that is still encoded. */
+/** Estimates the cost of later decoding a message's still encoded content. `bytes` is the size of the message. */
 export type CostOf<T> = (message: T, bytes: number) => number;
 
 export class OpenFrame<T> {
@@ -89,8 +89,8 @@ export class OpenFrame<T> {
   }
 
   /**
-   * The bytes in a message are views of its frame. Those of a small message are copied, so that they do not keep a
-   * large frame in memory.
+   * Decodes the next message. Its byte fields are views of the frame, so a small message in a large frame is copied
+   * first; otherwise it would keep the whole frame in memory.
    */
   #next(): T {
     if (this.#frame.length <= SHARED_BYTES) return this.#shape.read(this.#reader);

@@ -6,9 +6,9 @@
  *          1   kind              1 byte: 1 put, 2 delete, 3 increment, 4 compact, 5 txn, 6 sessionOpen,
  *                                7 sessionRenew, 8 sessionClose, 9 sessionExpire, 10 resolve, 11 leaseGrant,
  *                                12 leaseRenew, 13 leaseRevoke, 14 leaseExpire, 15 fenceSet, 16 fenceRemove
- *          2   flags             1 byte: 1 return previous, 2 the target is a range, 4 a lease follows, 8 keep the lease,
- *                                16 a ticket: the revision is appended to the key, 32 a fence follows,
- *                                64 keep the value, which is empty here
+ *          2   flags             1 byte: 1 return previous, 2 the target is a range, 4 a lease follows,
+ *                                8 keep the lease, 16 a ticket: the revision is appended to the key,
+ *                                32 a fence follows, 64 keep the value, which is empty here
  *          3   conditions        1 byte: how many follow
  *          4   each condition    1 byte type, 8 bytes number (0 for absent and present)
  *              then  put         key, value, and 8 bytes lease, signed, not 0, if flag 4 is set
@@ -60,7 +60,7 @@ const FLAG_KEEP_VALUE = 64;
 const FLAGS_PUT = FLAG_PREVIOUS | FLAG_LEASE | FLAG_KEEP_LEASE | FLAG_FENCE | FLAG_KEEP_VALUE;
 const FLAGS_TICKET = FLAG_TICKET | FLAG_LEASE | FLAG_FENCE;
 const FLAGS_DELETE = FLAG_PREVIOUS | FLAG_RANGE | FLAG_FENCE;
-/** The size of the revision that is appended to a ticket's key. */
+/** Number of bytes that the state machine appends to a ticket's key: the revision as 16 digits. */
 const TICKET_BYTES = 16;
 const AMOUNT_BYTES = 8;
 const KEY_HEADER_BYTES = 2;
@@ -69,8 +69,8 @@ const CUT_SHORT = 'the operation is cut short, or something follows it';
 const NOT_TAKEN = 'the operation has flags or conditions that its kind does not take';
 
 /**
- * The node that decodes the operation checks its limits. This refuses only what the format cannot represent, with
- * KEY_TOO_LARGE or INVALID_ARGUMENT.
+ * Encodes an operation. Size limits are checked by the node that decodes it. This function throws only for what the
+ * format cannot represent, with KEY_TOO_LARGE, TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
  */
 export function encodeOperation(operation: Operation): Uint8Array {
   if (operation.type === 'txn') {
@@ -158,7 +158,7 @@ function writtenValue({ value }: PutOperation): Bytes {
   return value === 'keep' ? NO_VALUE : value;
 }
 
-/** 0 stands for no lease. */
+/** Whether the put names a lease to attach its key to. A lease id of 0 means no lease. */
 function hasLease(put: PutOperation): put is PutOperation & { readonly lease: bigint } {
   return typeof put.lease === 'bigint' && put.lease !== 0n;
 }
@@ -181,12 +181,12 @@ function keyBytes(key: Bytes): number {
   return KEY_HEADER_BYTES + key.length;
 }
 
-/** Keys and values of the result are views of `bytes`. */
+/** Decodes and validates an operation. Keys and values of the result are views of `bytes`. */
 export function decodeOperation(bytes: Uint8Array, limits: OperationLimits): Decoded<Operation> {
   return readOperation(new ByteReader(bytes), limits);
 }
 
-/** Reads to the end of the reader. `outer` limits what a nested transaction may contain. */
+/** Decodes one operation, which must fill the reader. `outer` tracks the limits of an enclosing transaction. */
 export function readOperation(
   reader: ByteReader,
   limits: OperationLimits,
@@ -272,7 +272,7 @@ function isPut(flags: number, conditions: readonly Condition[], value: Bytes): b
   return (flags & ~FLAGS_TICKET) === 0 && conditions.length === 0;
 }
 
-/** Returns null if the flags contradict each other or the lease is 0. */
+/** Reads the `lease` field of a put. Returns null if it is invalid: the flags contradict each other or the id is 0. */
 function decodeLease(reader: ByteReader, flags: number): PutOperation['lease'] | null {
   const keeps = (flags & FLAG_KEEP_LEASE) !== 0;
   if ((flags & FLAG_LEASE) === 0) return keeps ? 'keep' : undefined;

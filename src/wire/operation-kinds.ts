@@ -1,4 +1,4 @@
-/** The numbers of operations. They never change. */
+/** The number of each kind of operation in the binary format. The numbers are stored in logs and must never change. */
 import type { Operation } from '../kv/contract/operation.ts';
 import type { BareOperation } from './bare-codec.ts';
 
@@ -21,7 +21,7 @@ export const KIND = {
   fenceRemove: 16,
 } as const satisfies Record<Operation['type'], number>;
 
-/** Kinds that write no record. Their flags and conditions are 0. */
+/** The lease, session and fence operations by kind number. They are encoded without flags and conditions. */
 export const BARE_TYPES: ReadonlyMap<number, BareOperation['type']> = new Map(
   (
     [

@@ -13,7 +13,7 @@ export const caller: Shape<Caller> = {
   },
 };
 
-/** The details of an error for a caller that has too many of them. */
+/** The fields of a quota failure, which reports that a caller has too many sessions, leases or fences. */
 export const quota = { caller, own: count, free: count, limit: count };
 
 export const leaseInfo: Shape<LeaseInfo> = record<LeaseInfo>({

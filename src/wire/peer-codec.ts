@@ -39,7 +39,7 @@ const memberId: Shape<MemberId> = {
 
 const position: Shape<Position> = record<Position>({ index: count, term: count });
 
-/** Entries are one field of bytes. They are encoded once for all followers and have their own codec. */
+/** Log entries, sent as one field of bytes in the format of entry-codec.ts. They are encoded once for all followers. */
 const entries: Shape<readonly Entry[]> = {
   toWire: (value) => (value.length === 0 ? null : encodeOnce(value)),
   read: (from) => {
@@ -51,8 +51,8 @@ const entries: Shape<readonly Entry[]> = {
 };
 
 /**
- * The core passes the same array to every follower at the same position. The encoded bytes are released together with
- * the array.
+ * Cache of encoded entries, keyed by their array. The core passes the same array for all followers at the same log
+ * position. The bytes are garbage collected together with the array.
  */
 const encodedSlices = new WeakMap<readonly Entry[], Uint8Array>();
 
@@ -66,7 +66,7 @@ function encodeOnce(slice: readonly Entry[]): Uint8Array {
 
 const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevIndex: count, hint: position });
 
-/** If the append was accepted, only the match index; otherwise the tuple [prevIndex, hint]. */
+/** The result of an append: the match index if it was accepted, otherwise the tuple [prevIndex, hint]. */
 const appendResult: Shape<AppendReply['result']> = {
   toWire: (result) => (result.accepted ? result.match : rejected.toWire(result)),
   read: (from) =>
@@ -96,7 +96,7 @@ const raftMessage: Shape<Message> = variants<Message>({
 
 const SNAPSHOT_ID = /^\d{1,16}-[0-9a-f]{8}$/;
 
-/** A random number of 128 bits. */
+/** A 128-bit id or digest, as 32 lower-case hex digits. */
 const hexId: Shape<string> = {
   toWire: (id) => id,
   read: (from) => {
@@ -114,7 +114,7 @@ const genesis: Shape<Genesis> = record<Genesis>({
 
 const settingPairs = list(record<{ setting: string; printed: string }>({ setting: name, printed: sentence }));
 
-/** Pairs of name and value, sorted by name, without duplicates. */
+/** A node's settings, sent as pairs of name and value, sorted by name and without duplicates. */
 const settings: Shape<Readonly<Record<string, string>>> = {
   toWire: (value) =>
     settingPairs.toWire(
@@ -129,7 +129,9 @@ const settings: Shape<Readonly<Record<string, string>>> = {
   },
 };
 
-/** Each caller is sent once. Later requests refer to its position. */
+/**
+ * Requests that a follower forwards to the leader. A caller's name is sent once; later requests refer to it by number.
+ */
 const forwardedRequests: Shape<readonly EncodedRequest[]> = {
   toWire: (requests) => requestsOf(namedOnce()).toWire(requests),
   read: (from) => requestsOf(namedOnce()).read(from),
@@ -147,7 +149,7 @@ function requestsOf(caller: Shape<Caller>): Shape<readonly EncodedRequest[]> {
   );
 }
 
-/** Keeps the callers of one message. */
+/** Returns a stateful shape for the callers of one message: a name at its first use, and a number after that. */
 function namedOnce(): Shape<Caller> {
   const places = new Map<Caller, number>();
   const named: Caller[] = [];
@@ -180,8 +182,8 @@ const accepted = record<Omit<ForwardAccepted, 'accepted'>>({ term: count, index:
 const refused = record<Omit<ForwardRefused, 'accepted'>>({ code: errorCode, message: sentence, outcome });
 
 /**
- * [term, index, ordinal] if the request is in the log, otherwise [code, message, outcome]. They differ in the type of
- * the first field.
+ * The result of a forwarded request: [term, index, ordinal] if it was appended to the log, otherwise [code, message,
+ * outcome]. The type of the first field tells the two apart.
  */
 const forwardResult: Shape<ForwardResult> = {
   toWire: (result) => (result.accepted ? accepted.toWire(result) : refused.toWire(result)),
@@ -197,8 +199,8 @@ const roster = list(record<MemberRecord>({ id: memberId, address: name }));
 const invited = list(name);
 
 /**
- * [voters, outgoing, learners], followed by [roster, invited] after the first change of members, and the feature level
- * after it was first raised.
+ * A membership, sent as [voters, outgoing, learners]. Roster and invited follow once the members have changed, and the
+ * feature level follows once it has been raised.
  */
 const membership: Shape<Membership> = {
   toWire: (value) => {
@@ -224,7 +226,7 @@ function withNames(value: Membership, names: readonly string[]): Membership {
   return names.length === 0 ? value : { ...value, invited: names };
 }
 
-/** Snapshot ids become file names, so other characters are refused. */
+/** The id of a snapshot. Its form is checked strictly, because the id becomes a file name. */
 const snapshotId: Shape<string> = {
   toWire: (id) => id,
   read: (from) => {

@@ -19,11 +19,12 @@ export type PeerMessage =
   /** Sent before closing a connection, with the reason. */
   | { readonly type: 'refuse'; readonly code: ErrorCode; readonly message: string }
   /**
-   * Sent instead of a hello by a node that is not a member yet, or has had no leader for long. The answer is `admitted`
-   * if it is a member, otherwise `refuse`, and then the connection ends. Members forward it to each other.
+   * Asks to be admitted as a member. Sent in place of `hello` by a node that is not a member yet, or has long had no
+   * leader. The answer is `admitted` if the node is a member, otherwise `refuse`; then the connection ends. Members
+   * forward this message to each other.
    */
   | PlaceWanted
-  /** `membership` is committed at `index` and contains the receiver. */
+  /** Tells the receiver that it is a member: `membership` is committed at `index` and contains the receiver. */
   | {
       readonly type: 'admitted';
       readonly genesis: Genesis;
@@ -31,70 +32,79 @@ export type PeerMessage =
       readonly index: LogIndex;
     }
   /**
-   * Sent by the founder (the smallest id) to every voter of a new cluster, and by any member to those that missed it.
+   * The record that founds the cluster. The founder, the node with the smallest id, sends it to every voter of a new
+   * cluster, and any member sends it to voters that missed it.
    */
   | { readonly type: 'genesis'; readonly genesis: Genesis }
   | { readonly type: 'raft'; readonly message: Message }
-  /** A follower forwards its clients' writes to the leader, all of a turn in one message. */
+  /** A follower forwards its clients' writes to the leader, with one message for all writes of a turn. */
   | { readonly type: 'forward'; readonly batch: number; readonly requests: readonly EncodedRequest[] }
   /**
-   * The answer to `forward` in the same order: the position of each request in the leader's log, or why it is not
-   * there.
+   * Answers `forward` with one result per request, in order: the request's position in the leader's log, or why it was
+   * refused.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
   /** A follower asks for a read index for all reads that were waiting when this was sent. */
   | { readonly type: 'readIndex'; readonly batch: number }
   | { readonly type: 'readIndexReply'; readonly batch: number; readonly index: LogIndex | null }
   /**
-   * Sent by a node that lacks compacted entries. `begun` are the snapshots of which it already has a part. If no
-   * snapshot contains the entry `least`, one is made. The answer is `snapshot`.
+   * Asks for a snapshot; sent by a node that lacks compacted entries. `begun` lists the snapshots of which the sender
+   * already has a part. If the receiver has no snapshot that includes the index `least`, it makes one. The answer is
+   * `snapshot`.
    */
   | { readonly type: 'snapshotWanted'; readonly begun: readonly string[]; readonly least: LogIndex }
-  /** One of the `begun` snapshots if the sender has it, otherwise its newest one; null if it has none. */
+  /** Offers a snapshot: one that the requester has partly fetched if possible, else the newest; null if none exists. */
   | { readonly type: 'snapshot'; readonly manifest: SnapshotManifest | null }
-  /** Requests a quarter of a chunk, because large messages delay heartbeats. Answered in order. */
+  /**
+   * Requests a part of a snapshot. A part is a quarter of a chunk, because large messages delay heartbeats. Parts are
+   * answered in order.
+   */
   | { readonly type: 'partWanted'; readonly id: string; readonly part: number }
-  /** `bytes` is null if the sender no longer has the snapshot. */
+  /** A part of a snapshot, in answer to `partWanted`. `bytes` is null if the sender no longer has the snapshot. */
   | { readonly type: 'part'; readonly id: string; readonly part: number; readonly bytes: Bytes | null }
   /**
    * The number of writes on the sender's disk since its data directory was created. The first message on each
    * connection, and repeated regularly.
    */
   | { readonly type: 'durableWrites'; readonly writes: number }
-  /** The sender remembers this number of writes for the receiver, which has reported fewer. */
+  /** Tells the receiver that it once reported `writes` durable writes and now reports fewer, so it has lost data. */
   | { readonly type: 'rememberedWrites'; readonly writes: number }
   /**
-   * The sender, a leader, remembers acknowledgements of entries that the receiver no longer has. Its data directory is
+   * Sent by a leader to a follower that no longer has entries which it acknowledged. The follower's data directory is
    * most likely an older copy.
    */
   | { readonly type: 'youForgot' }
   /**
-   * The digest of the sender's state after the entry `at`, the first one of a second of cluster time. The receiver
-   * ignores digests in another `format`.
+   * The digest of the sender's state after the entry `at`, which is the first entry in a second of cluster time. The
+   * receiver ignores a digest whose `format` differs from its own.
    */
   | { readonly type: 'stateDigest'; readonly format: number; readonly at: Position; readonly digest: string }
-  /** Whether the sender is short of disk space or memory. Repeated while it is. */
+  /** Reports whether the sender is short of disk space or memory. Repeated for as long as the shortage lasts. */
   | { readonly type: 'space'; readonly of: Resource; readonly isShort: boolean }
   /** Shows that an otherwise silent connection works. */
   | { readonly type: 'ping' }
-  /** A part of a large frame, which would delay other messages. Parts are sent in order and together form the frame. */
+  /**
+   * A fragment of a large frame, which is split so that it does not delay other messages. Fragments are sent in order.
+   */
   | { readonly type: 'piece'; readonly bytes: Bytes; readonly isLast: boolean }
-  /** The sender has received more of such a frame since the last heartbeat, but not its end. */
+  /**
+   * Reports that the sender has received more fragments of a large frame since the last heartbeat, but not the last.
+   */
   | { readonly type: 'arriving' };
 
 export interface PlaceWanted {
   readonly type: 'placeWanted';
   readonly clusterName: string;
-  /** The cluster of the node, or its former one if its data was lost; null if it is unknown. */
+  /** The id of the node's cluster, or of its former cluster if its data was lost; null if unknown. */
   readonly clusterId: string | null;
   readonly nodeId: string;
-  /** 32 hex digits. */
+  /** The incarnation of the node's data directory, as 32 hex digits. */
   readonly incarnation: string;
-  /** The address of its peer port as `host:port`. */
+  /** The address of the node's peer port, as `host:port`. */
   readonly address: string;
-  /** The index at which the node was known to be a member; null if it has never been one. */
+  /** A log index at which the node was known to be a member; null if it has never been a member. */
   readonly memberSince: LogIndex | null;
-  /** The incarnation whose data it has found to be lost; null if it is unknown. */
+  /** The node's earlier incarnation, whose data was lost and which this incarnation replaces; null if unknown. */
   readonly replaces: string | null;
   /** The feature levels that the node supports. */
   readonly levelMin: number;
@@ -107,10 +117,10 @@ export interface PeerHello {
   readonly levelMin: number;
   readonly levelMax: number;
   readonly clusterName: string;
-  /** 32 hex digits; null in a new directory. */
+  /** The id of the sender's cluster, as 32 hex digits; null if its data directory belongs to no cluster yet. */
   readonly clusterId: string | null;
   readonly nodeId: string;
-  /** 32 hex digits, created with the data directory. */
+  /** The incarnation of the sender's data directory: 32 hex digits, drawn when the directory was created. */
   readonly incarnation: string;
   /** The sorted ids of the configured voters. */
   readonly voters: readonly string[];
@@ -129,7 +139,7 @@ export interface PeerHello {
 export interface Genesis {
   readonly clusterId: string;
   readonly clusterName: string;
-  /** Sorted by id. */
+  /** The founding voters, sorted by id. */
   readonly voters: readonly GenesisVoter[];
 }
 
@@ -138,12 +148,12 @@ export interface GenesisVoter {
   readonly incarnation: string;
 }
 
-/** The description of a snapshot. On disk, a snapshot without it is not complete. */
+/** The description of a snapshot. A snapshot on disk is complete only once its manifest is written. */
 export interface SnapshotManifest {
-  /** `868-54f642f3`: the index and 8 random hex digits. */
+  /** The index of the snapshot's last entry and 8 random hex digits, such as `868-54f642f3`. */
   readonly id: string;
   readonly clusterId: string;
-  /** The last entry that it contains. */
+  /** The position of the last log entry that the snapshot includes. */
   readonly last: Position;
   /**
    * The term of the node when it made the snapshot. A receiver keeps the snapshot only after it has stored that term or
@@ -158,7 +168,7 @@ export interface SnapshotManifest {
   /** The digest of the state. */
   readonly digest: string;
   readonly bytes: number;
-  /** The CRC-32 of each chunk. All but the last have SNAPSHOT_CHUNK_BYTES. */
+  /** The CRC-32 of each chunk of the snapshot's data. Every chunk except the last has `SNAPSHOT_CHUNK_BYTES` bytes. */
   readonly chunks: readonly number[];
 }
 

@@ -6,11 +6,11 @@
  *   delete, leases, fences, sessions, compact never refused    in the order of the client's requests
  *   renewals of leases and sessions           never refused    before everything else
  *
- * Renewals have as many places of their own as all other requests together (`keepsAlive`).
+ * Renewals have an in-flight limit of their own, as large as the limit for all other requests (`keepsAlive`).
  *
- * A write that cannot wait is handled before the puts of other clients, unless both came through the same follower, or
- * it deletes many keys. It never overtakes earlier writes of its own client: if a program puts a key and then deletes
- * it without waiting in between, the key must be gone at the end.
+ * A write that is never refused is handled before the puts of other clients, unless both came through the same follower
+ * or the write deletes many keys. It never overtakes earlier writes of its own client: if a program puts a key and then
+ * deletes it without waiting in between, the key must be gone at the end.
  */
 import type { Bytes } from '../kv/contract/operation.ts';
 import { kindOf } from './acknowledged-operation.ts';
@@ -28,14 +28,14 @@ export function isRenewal(operation: Bytes): boolean {
 }
 
 /**
- * Renewals, and operations that open a session. A connection may have as many of these in addition to its limit for
- * other requests. So a client with many slow requests keeps its leases.
+ * Whether the operation renews leases or sessions, or opens a session. Such requests have a separate in-flight limit on
+ * each connection, so a client with many slow requests still keeps its leases.
  */
 export function keepsAlive(operation: Bytes): boolean {
   return isRenewal(operation) || kindOf(operation) === KIND.sessionOpen;
 }
 
-/** Whether it ends leases or sessions that have expired, so that renewals must be applied before it. */
+/** Whether the operation ends expired leases or sessions. The leader must propose pending renewals before it. */
 export function isExpiry(operation: Bytes): boolean {
   const kind = kindOf(operation);
   return kind === KIND.leaseExpire || kind === KIND.sessionExpire;

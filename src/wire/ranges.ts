@@ -3,7 +3,7 @@ import type { Bytes, KeyRange } from '../kv/contract/operation.ts';
 /** Returns the range of all keys that begin with `prefix`; an empty prefix means all keys. */
 export function prefixRange(prefix: Bytes): KeyRange {
   const end = afterPrefix(prefix);
-  // There is no empty key, so a range that begins with it starts at the first key.
+  // An empty prefix needs no special case: an empty `start` is below every key, and an empty `end` means no bound.
   return { start: prefix, end };
 }
 

@@ -1,7 +1,7 @@
 import type { ReadLevel, WantedLevel } from './client-protocol.ts';
 import { QuorateError } from './errors.ts';
 
-/** The protocol uses a signed 32-bit number. */
+/** Upper limit for `maxStalenessMs`, because the protocol sends it as a signed 32-bit number. */
 const STALENESS_MS_MAX = 2 ** 31 - 1;
 
 /** Returns the name of the requested level. */
@@ -16,7 +16,7 @@ export function isLinearizable(wanted: WantedLevel | ReadLevel): boolean {
 
 export const READ_LEVELS = ['linearizable', 'bounded', 'local'] as const satisfies readonly ReadLevel[];
 
-/** Checks the level in options or parameters. @throws QuorateError */
+/** Validates the read level and staleness bound that a user gave, and combines them. @throws QuorateError */
 export function wantedLevel(level: unknown = 'linearizable', maxStalenessMs?: number): WantedLevel {
   const known = READ_LEVELS.find((each) => each === level);
   if (known === undefined) throw invalid(`level is ${READ_LEVELS.join(', ')}, not ${String(level)}`);

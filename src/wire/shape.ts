@@ -9,11 +9,11 @@ import type { WireReader } from './wire-reader.ts';
 
 export interface Shape<T> {
   toWire: (value: T) => Wire;
-  /** Throws Malformed. */
+  /** Reads and validates one value. Throws `Malformed` if the value does not have this shape. */
   read: (from: WireReader) => T;
 }
 
-/** Used only inside this folder; the codecs convert it into a result. */
+/** Thrown for a value of the wrong shape. It never leaves this folder: the codecs convert it into a failed result. */
 export class Malformed extends Error {
   override readonly name = 'Malformed';
 }
@@ -70,7 +70,7 @@ export const bool: Shape<boolean> = {
 
 const BYTE_ORDER_MARK = '\ufeff';
 
-/** Some decoders drop a byte order mark at the beginning, so no string may begin with one. */
+/** A string of at most `lengthMax` characters. A leading byte order mark is refused, as some decoders drop it. */
 export function text(lengthMax: number): Shape<string> {
   return {
     toWire: (value) => value,
@@ -83,9 +83,9 @@ export function text(lengthMax: number): Shape<string> {
   };
 }
 
-/** Views of the frame. They cannot be longer than the frame, so they need no limit here. */
+/** A byte string, read as a view of the frame. It needs no size limit of its own, because the frame has one. */
 export const bytes: Shape<Uint8Array> = {
-  // msgpackr treats bytes of another realm as an object.
+  // Copy an array from another JavaScript realm: msgpackr would encode it as an object instead of as bytes.
   toWire: (value) => (value instanceof Uint8Array ? value : new Uint8Array(value)),
   read: (from) => {
     const wire = from.read();
@@ -100,7 +100,7 @@ export function nullable<T>(shape: Shape<T>): Shape<T | null> {
   };
 }
 
-/** Items beyond `readMax` are skipped, for a receiver that refuses such a long list anyway. */
+/** A list of items. Items beyond `readMax` are skipped undecoded, for receivers that refuse such a long list anyway. */
 export function list<T>(shape: Shape<T>, readMax = Infinity): Shape<readonly T[]> {
   return {
     toWire: (values) => values.map((value) => shape.toWire(value)),
@@ -188,7 +188,7 @@ export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases
       const tag = from.read();
       const row = typeof tag === 'number' ? byTag.get(tag) : undefined;
       if (row === undefined) return malformed('a known tag', tag);
-      // V8 takes ten times as long for a computed name in an object literal.
+      // Assign the field separately: a computed name in an object literal is ten times as slow in V8.
       const value: Record<string, unknown> = {};
       value[by] = row.kind;
       return typed<U>(readColumns(value, from, row.columns, length, 1));
@@ -235,7 +235,7 @@ function typed<T>(value: object): T {
   return value as T;
 }
 
-/** Pairs for the fields of an object must be sorted, so that there are no duplicates. */
+/** Whether the keys are strictly ascending. Name-value pairs must be sent sorted, which rules out duplicates. */
 export function isAscending(keys: readonly string[] | readonly number[]): boolean {
   return keys.every((key, at) => {
     const before = keys[at - 1];

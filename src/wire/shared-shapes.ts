@@ -42,12 +42,12 @@ import { isReadOnly } from './txn-check.ts';
 export const count: Shape<number> = integer();
 export const name: Shape<string> = text(256);
 
-/** The receiving node checks its own limits. */
+/** Limits that accept any size while decoding. The receiving node checks its own limits afterwards. */
 const ANY_SIZE = { keyBytesMax: Infinity, valueBytesMax: Infinity };
 
 const SENTENCE_LENGTH_MAX = 4_096;
 
-/** Shortened to the limit of the receiver, which would otherwise close the connection. */
+/** Free text, such as an error message. It is truncated when sent: longer text would make the receiver disconnect. */
 export const sentence: Shape<string> = {
   ...text(SENTENCE_LENGTH_MAX),
   toWire: (value) => value.slice(0, SENTENCE_LENGTH_MAX),
@@ -55,7 +55,7 @@ export const sentence: Shape<string> = {
 
 export const outcome: Shape<Outcome> = oneOf<Outcome>('applied', 'not-applied', 'unknown');
 
-/** Sent by name, because numbers would change their meaning when the table grows. */
+/** An error code. It is sent by name, because positions in the table of codes change when codes are added. */
 export const errorCode: Shape<ErrorCode> = {
   toWire: (code) => code,
   read: (from) => {
@@ -66,8 +66,8 @@ export const errorCode: Shape<ErrorCode> = {
 };
 
 /**
- * Details are optional, so they are sent as pairs [field, value] in ascending order. The number of a field is its
- * position here. A new one is added at the end, with a new protocol version (versions.ts).
+ * The error details that can be sent. They are optional, so they travel as pairs [number, value] in ascending order,
+ * where the number is the position in this list. Add a new detail at the end, with a new protocol version.
  */
 const DETAILS: readonly (readonly [keyof ErrorDetails, Shape<string> | Shape<number>])[] = [
   ['leader', name],
@@ -119,7 +119,9 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
   lease: int64,
 });
 
-/** One more than any node accepts, so that the node notices that there are too many. */
+/**
+ * The keys of a get. One key more than any node accepts is decoded, so that the node notices a list that is too long.
+ */
 const keys = list(bytes, KEYS_IN_READ_MAX + 1);
 const get = { tag: 1, fields: { keys } };
 const scan = {
@@ -161,8 +163,8 @@ const untransacted = variants<Exclude<AnyQuery, ReadTxn>>({
 });
 
 /**
- * A transaction is sent as encoded bytes, because frames may be nested less deeply than transactions, and its steps
- * need only one codec. `readTxn` decodes it.
+ * Returns the shape of a query. A transaction is sent as encoded bytes, which `readTxn` decodes. So its steps need only
+ * one codec, and its nesting does not count towards the frame's depth limit.
  */
 export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
   return {
@@ -221,7 +223,7 @@ const pastResult = {
   resume: nullable(bytes),
 };
 
-/** The result of a step may be that of a nested transaction. */
+/** The result of one step of a transaction. It refers to `stepResults` lazily, because transactions can be nested. */
 const stepResult: Shape<StepResult> = {
   toWire: (result) => stepResults.toWire(result),
   read: (from) => stepResults.read(from),

@@ -31,13 +31,13 @@ const FORMAT_BYTES = 1;
 export const LENGTH_BYTES = 4;
 
 /**
- * bytes. An answer has at most 8 MiB of records, and a byte for each requested key that does not exist. The largest
- * possible request, 16 MiB, can name five million.
+ * Maximum size of a snapshot row, in bytes. The largest row is a stored reply: up to 8 MiB of records, plus a byte for
+ * each requested key that does not exist. The largest possible request, 16 MiB, can name five million keys.
  */
 export const ROW_BYTES_MAX = 32 << 20;
 /**
- * The limit for the elements in a reply, with room for these keys. Empty lists use about fifty times as much memory as
- * bytes.
+ * Maximum number of list elements in a stored reply; enough for a get of five million keys. A limit is needed because a
+ * decoded empty list takes about fifty times its encoded size.
  */
 const REPLY_ELEMENTS_MAX = 1 << 23;
 
@@ -62,7 +62,7 @@ export const keptReply: Shape<Reply | null> = nullable<Reply>(reply);
  */
 export class StateRowReader {
   readonly #bytes = new ChunkedBytes();
-  /** The next part of the stream, and its length. */
+  /** What the stream contains next; `#expectedBytes` is its length. */
   #expected: 'format' | 'length' | 'row' = 'format';
   #expectedBytes = FORMAT_BYTES;
   #hasScalars = false;
@@ -126,7 +126,7 @@ function decodeRow(reader: ByteReader): StateRow {
   throw corrupt(`a row of kind ${kind} is cut short, or something follows it`);
 }
 
-/** The fields are read in the order in which they appear here. */
+/** Decodes the fields of a row. The order of the properties in each object literal is the order of the bytes. */
 function decodeFields(reader: ByteReader, kind: number): StateRow {
   switch (kind) {
     case KIND.scalars:

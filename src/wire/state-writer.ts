@@ -13,7 +13,7 @@ import { FORMAT, keptReply, KIND, LENGTH_BYTES, ROW_BYTES_MAX } from './state-co
 import { setUint53, UINT53_BYTES } from './uint53.ts';
 import { encoder } from './text-coders.ts';
 
-/** The largest row without its value. Its longest parts are a key and a caller, whose lengths have 2 bytes. */
+/** Maximum size of a row without its value, in bytes. Its key and its caller can each be up to 65,535 bytes long. */
 const HEAD_BYTES_MAX = 2 * 2 ** 16 + 64;
 const NOTHING: Bytes = new Uint8Array(0);
 
@@ -30,17 +30,17 @@ export class StateRowWriter {
     this.#view = new DataView(this.#memory.buffer);
   }
 
-  /** While it is full, `next` must be called before anything is written. */
+  /** Whether the current chunk is full. If so, take `chunk` and call `next` before writing another row. */
   get isFull(): boolean {
     return this.#filled >= this.#chunkBytes;
   }
 
-  /** The written part; valid until `next`. */
+  /** The bytes written to the current chunk so far. The view is valid until `next` is called. */
   get chunk(): Uint8Array {
     return this.#memory.subarray(0, Math.min(this.#filled, this.#chunkBytes));
   }
 
-  /** Call this after a full chunk. */
+  /** Starts the next chunk with the bytes that did not fit in the full chunk. Call it only while `isFull`. */
   next(): void {
     this.#memory.copyWithin(0, this.#chunkBytes, this.#filled);
     this.#filled -= this.#chunkBytes;
@@ -48,7 +48,7 @@ export class StateRowWriter {
   }
 
   write(row: StateRow): void {
-    // The format comes before the first row.
+    // Write the stream's format byte before the scalars, which are always the first row.
     if (row.type === 'scalars') this.#byte(FORMAT);
     const start = this.#filled;
     this.#filled += LENGTH_BYTES;

@@ -1,6 +1,6 @@
 /**
- * Converts between text and UTF-8. Jest with jsdom simulates a browser without the platform's functions; there a plain
- * and slow conversion takes their place.
+ * Converts between text and UTF-8. Jest's simulated browser (jsdom) lacks TextEncoder and TextDecoder, so there is a
+ * slow fallback based on percent-encoding.
  */
 interface Encoder {
   encode(text: string): Uint8Array<ArrayBuffer>;
@@ -13,7 +13,7 @@ interface Decoder {
 }
 
 const REPLACEMENT = '\uFFFD';
-/** A character of two, three or four escaped bytes, or a single byte. */
+/** Matches the percent-encoded bytes of one UTF-8 character: a sequence of two to four bytes, or a single byte. */
 const SEQUENCE = /%[cd].%[89ab].|%e.(?:%[89ab].){2}|%f.(?:%[89ab].){3}|%../gu;
 const isPlain = typeof TextDecoder === 'undefined';
 
@@ -21,12 +21,12 @@ export const encoder: Encoder = isPlain
   ? { encode: plainBytes, encodeInto: (text, target) => target.set(plainBytes(text)) }
   : new TextEncoder();
 
-/** Throws an error if the bytes are not UTF-8. Keeps a byte order mark. */
+/** A UTF-8 decoder that throws for invalid bytes. It keeps a byte order mark. */
 export const strictDecoder: Decoder = isPlain
   ? { decode: (bytes) => decodeURIComponent(escaped(bytes)) }
   : new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Decodes what is not UTF-8 as U+FFFD. Keeps a byte order mark. */
+/** A UTF-8 decoder that replaces invalid bytes with U+FFFD. It keeps a byte order mark. */
 export const lenientDecoder: Decoder = isPlain
   ? { decode: (bytes) => escaped(bytes).replaceAll(SEQUENCE, unescaped) }
   : new TextDecoder('utf-8', { ignoreBOM: true });

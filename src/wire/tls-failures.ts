@@ -4,7 +4,7 @@
  */
 import { QuorateError } from './errors.ts';
 
-/** For faults of a certificate Node.js uses OpenSSL's names without the prefix X509_V_ERR_. */
+/** Matches the error codes for a certificate of an unknown CA. Node.js uses OpenSSL's names without `X509_V_ERR_`. */
 const UNKNOWN_ISSUER = /^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|CERT_UNTRUSTED$)/u;
 const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^CERT_HAS_EXPIRED$/u, 'has expired'],
@@ -21,8 +21,8 @@ export function certificateFault(code: string): string | null {
 }
 
 /**
- * Returns null if the error is not about TLS; usually the network has failed. `isCaGiven` is false if only public CAs
- * are accepted.
+ * Converts a TLS error into a `QuorateError`. Returns null for other errors, which are usually network failures.
+ * `isCaGiven` is false if the client has no CA certificate configured and trusts only public CAs.
  */
 export function tlsFailure(error: Error, isCaGiven = true): QuorateError | null {
   if (QuorateError.is(error)) return error;
@@ -37,7 +37,7 @@ export function tlsFailure(error: Error, isCaGiven = true): QuorateError | null 
     return unauthenticated(`the certificate of the server is for another host name: ${error.message}`, error);
   }
   if (code !== 'EPROTO' && !code.startsWith('ERR_SSL_')) return null;
-  // OpenSSL's reason is only in the message.
+  // Parse the TLS alert from the message, because the error has no field for OpenSSL's reason.
   const alert = /alert ([a-z ]+)/u.exec(error.message)?.[1];
   const message =
     alert === undefined ? 'the server does not use TLS' : `the server refused the TLS handshake: ${alert}`;

@@ -1,16 +1,16 @@
 /**
- * Checks a transaction in the node that receives it, before it enters the log. The state machine also checks for
- * duplicates among the keys that it finds. This check is stricter.
+ * Validates a transaction in the node that receives it, before it enters the log. The state machine detects duplicate
+ * writes only among the keys that are actually changed; this check is stricter, as it covers all branches and ranges.
  */
 import type { Bytes, KeyRange, ReadStep, ReadTxn, TxnOperation, TxnStep } from '../kv/contract/operation.ts';
 import type { ErrorCode } from './errors.ts';
 
 /**
- * The limit for the steps that can be executed, including nested ones, and for the compares. Of two branches the longer
- * one counts. Each key of a `get` counts as a step.
+ * Maximum number of steps that a transaction can execute, nested steps included, and separately of its comparisons. Of
+ * two branches the longer counts. Each key of a `get` counts as a step.
  */
 export const TXN_OPERATIONS_MAX = 128;
-/** The limit for nested transactions. Answers are nested as deeply, and frames have a limit for that. */
+/** Maximum nesting depth of transactions. Replies nest just as deeply, and must stay within a frame's depth limit. */
 export const TXN_DEPTH_MAX = 4;
 
 export interface TxnFlaw {
@@ -18,7 +18,7 @@ export interface TxnFlaw {
   readonly message: string;
 }
 
-/** Whether nothing in it writes. Then it is a query and needs no log entry. */
+/** Whether no branch of the transaction writes. Such a transaction is a query and needs no log entry. */
 export function isReadOnly(txn: TxnOperation): txn is ReadTxn {
   return [...txn.do, ...txn.otherwise].every(readsOnly);
 }
@@ -37,7 +37,7 @@ export function checkTxn(txn: TxnOperation, operationsMax: number = TXN_OPERATIO
   return { code: 'DUPLICATE_KEY', message: `${again} writes a key that an earlier operation writes` };
 }
 
-/** The part of `checkTxn` that also applies to transactions that only read. */
+/** Checks only a transaction's depth and numbers of steps and comparisons, which also limit read-only transactions. */
 export function checkTxnSize(txn: TxnOperation, operationsMax: number = TXN_OPERATIONS_MAX): TxnFlaw | null {
   const size = sizeOf(txn);
   if (size.depth > TXN_DEPTH_MAX) {
@@ -88,7 +88,7 @@ function stepsIn(step: TxnStep): number {
 interface Writes {
   readonly keys: readonly string[];
   readonly ranges: readonly TextRange[];
-  /** The position of the first step that writes something which an earlier step on its path has written. */
+  /** The path, such as `do[1]`, of the first step that writes a key which an earlier step may have written; or null. */
   readonly again: string | null;
 }
 
@@ -141,9 +141,9 @@ function writesOfStep(step: TxnStep, at: string): Writes {
 }
 
 /**
- * Stands for the unknown rest of a ticket's key. It is not a byte, so it equals no other key, and it is in every range
- * that contains all of the line's tickets. Whether a ticket conflicts with other tickets of its line is checked by the
- * state machine.
+ * Placeholder for the number that will be appended to a ticket's key. It is not a byte value, so the key equals no
+ * ordinary key but lies in every range that covers the whole ticket prefix. The state machine checks for conflicts with
+ * the actual numbered key.
  */
 const SOME_TICKET = '\u0100';
 
@@ -163,8 +163,8 @@ function isIn(key: string, { start, end }: TextRange): boolean {
 }
 
 /**
- * Returns one character for each byte, because strings are compared by value and in byte order. A loop over the bytes
- * takes twenty times as long.
+ * Converts a key to a string with one character per byte, so that keys compare by value and in byte order.
+ * `String.fromCharCode` is applied to the whole array, because a loop takes twenty times as long.
  */
 export function textOf(key: Bytes): string {
   return Reflect.apply(String.fromCharCode, null, key);

@@ -5,8 +5,8 @@
  *             1 byte how: 1 =, 2 !=, 3 <, 4 >
  *             1 byte flags: 2 the target is a range
  *             key, the end of a range, and a value or 8 bytes
- *   step      1 byte kind: 1 operation: 4 bytes length, and a put, delete, increment or transaction in its usual format;
- *                            transactions are nested at most 4 deep
+ *   step      1 byte kind: 1 operation: 4 bytes length, and a put, delete, increment or transaction in its usual
+ *                            format; transactions are nested at most 4 deep
  *                          2 get: 2 bytes length, keys
  *                          3 scan: 1 byte flags (2 range, 4 reverse, 8 keys only, 16 count only), key, the end of a
  *                            range, 8 bytes limit
@@ -130,7 +130,7 @@ function writeRead(writer: ByteWriter, read: GetQuery | ScanQuery): void {
 /** Decodes an operation in a transaction. */
 export type Decode = (bytes: Uint8Array) => Decoded<Operation>;
 
-/** Stops at the first error. So a wrong length costs nothing, because beyond the end every kind is unknown. */
+/** Decodes the body of a transaction. Stops at the first error, so a forged list length cannot cause a long loop. */
 export function decodeTxn(
   reader: ByteReader,
   limits: OperationLimits,

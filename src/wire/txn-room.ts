@@ -2,8 +2,9 @@ import { type Refused, refuse } from './decoded.ts';
 import { TXN_DEPTH_MAX, TXN_OPERATIONS_MAX } from './txn-check.ts';
 
 /**
- * Several times the permitted number, so that the error for a slightly too large transaction can name its size
- * (txn-check.ts). A frame can contain half a million, which would block a node for 0.2 s.
+ * Maximum number of comparisons, steps and keys that are decoded for one transaction. It is well above the permitted
+ * number, so that the error for a slightly too large transaction can name its size (txn-check.ts). Without a limit, a
+ * frame could hold half a million items and block a node for 0.2 s.
  */
 export const TXN_ITEMS_READ_MAX: number = 8 * TXN_OPERATIONS_MAX;
 
@@ -12,7 +13,7 @@ export class TxnRoom {
   #items = 0;
   #depth = 0;
 
-  /** Returns why a nested transaction is not decoded, or null if it is. */
+  /** Enters a transaction, nested or not. Returns a refusal if the nesting is too deep; otherwise null. */
   enter(): Refused | null {
     this.#depth += 1;
     if (this.#depth <= TXN_DEPTH_MAX) return null;
@@ -23,7 +24,7 @@ export class TxnRoom {
     this.#depth -= 1;
   }
 
-  /** Returns why a list of this length is not decoded, or null if it is. */
+  /** Counts a list of `length` items. Returns a refusal if the transaction has too many items; otherwise null. */
   list(length: number): Refused | null {
     this.#items += length;
     if (this.#items <= TXN_ITEMS_READ_MAX) return null;

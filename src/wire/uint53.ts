@@ -3,7 +3,7 @@
  * Written as two 32-bit halves, because BigInt would be slow for every entry.
  */
 const TWO_32 = 0x1_0000_0000;
-/** With a larger high half the number would not be a safe integer. */
+/** The largest value of the upper 32 bits with which the number is still a safe integer. */
 const HIGH_MAX = 0x1f_ffff;
 
 export const UINT53_BYTES = 8;
@@ -18,7 +18,7 @@ export function getUint53(view: DataView, at: number): number {
   return uint53Of(view.getUint32(at), view.getUint32(at + 4));
 }
 
-/** The same from the two halves. */
+/** Combines the upper and lower 32 bits of a number. Returns -1 if the result is not a safe integer. */
 export function uint53Of(high: number, low: number): number {
   return high > HIGH_MAX ? -1 : high * TWO_32 + low;
 }

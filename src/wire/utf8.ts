@@ -5,7 +5,7 @@
 import { encoder, strictDecoder } from './text-coders.ts';
 
 const ASCII_END = 0x80;
-/** Up to this length a loop is faster than the decoder. */
+/** Up to this many bytes, a loop decodes ASCII faster than TextDecoder. */
 const SHORT = 32;
 
 /**
@@ -18,7 +18,7 @@ export function utf8Length(text: string): number {
     const unit = text.charCodeAt(at);
     if (unit < ASCII_END) continue;
     length += unit < 0x800 ? 1 : 2;
-    // Two code units form one character of 4 bytes.
+    // Skip the second half of a surrogate pair: the pair is one character, and its 4 bytes are counted already.
     if (isPair(text, at, unit)) at += 1;
   }
   return length;

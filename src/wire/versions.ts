@@ -7,7 +7,7 @@
  */
 export interface VersionRange {
   readonly min: number;
-  /** Inclusive. */
+  /** The highest supported version, inclusive. */
   readonly max: number;
 }
 
@@ -19,7 +19,7 @@ export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };
  */
 export const LEVELS: VersionRange = { min: 2, max: 2 };
 
-/** The level of a new cluster. */
+/** The feature level with which a new cluster starts. */
 export const FIRST_LEVEL = 2;
 
 /** Returns the first version that supports the level, such as `0.2`. */
@@ -27,7 +27,7 @@ export function versionOf(level: number): string {
   return `${Math.floor(level / 1000)}.${level % 1000}`;
 }
 
-/** Returns which version has to run instead, or null if the range contains the level. */
+/** Describes the Quorate version that a feature level needs; null if the range `min` to `max` includes the level. */
 export function versionFor(level: number, { min, max }: VersionRange): string | null {
   if (level > max) return `Quorate ${versionOf(level)} or later`;
   return level < min ? `a version of Quorate that still supports ${versionOf(level)}` : null;
@@ -38,14 +38,14 @@ export const CLIENT_SUBPROTOCOL = 'quorate.client.v1';
 export const PEER_SUBPROTOCOL = 'quorate.peer.v1';
 
 /**
- * Offered in addition to CLIENT_SUBPROTOCOL, followed by a token, and never selected. It is the only header that a page
- * in a browser can set.
+ * Prefix of a pseudo-subprotocol that carries an access token. A client offers it in addition to CLIENT_SUBPROTOCOL,
+ * and the node never selects it. The subprotocol list is the only WebSocket header that a web page can set.
  */
 export const TOKEN_SUBPROTOCOL = 'quorate.token.';
 
 /**
- * The HTTP header of requests that affect a node or the cluster as a whole. Its value is ignored. A web page cannot add
- * a header to an image, a form or any other request that browsers send without asking the node first (CORS).
+ * An HTTP header that requests must have if they affect a node or the whole cluster; its value is ignored. This
+ * prevents cross-site request forgery: a web page cannot add a header without a CORS preflight.
  */
 export const ORDER_HEADER = 'quorate-request';
 

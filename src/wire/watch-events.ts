@@ -7,8 +7,8 @@ import type { Shape } from './shape.ts';
 import { count, kvRecord } from './shared-shapes.ts';
 
 /**
- * `previous` is the record before the change; null if there was none, it was not requested, or history no longer has
- * it.
+ * One change that a watch reports. `previous` is the record before the change; null if the key did not exist, the
+ * client did not ask for it, or history no longer has it.
  */
 export type WatchEvent =
   | { readonly type: 'put'; readonly record: KvRecord; readonly previous: KvRecord | null }

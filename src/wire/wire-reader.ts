@@ -6,14 +6,14 @@
 import { readUtf8 } from './utf8.ts';
 import type { Wire } from './wire.ts';
 
-/** Why bytes are not a valid frame. Used only inside this folder. */
+/** Thrown for bytes that are not a valid frame. It never leaves this folder. */
 export class Flaw extends Error {
   override readonly name = 'Flaw';
 }
 
 /**
- * The limit for nested lists that are not empty. The deepest message has five levels: frame, answer, result, records,
- * record.
+ * Maximum nesting depth of non-empty lists in a frame. A plain read's answer has five levels (frame, answer, result,
+ * records, record), and nested transactions add more.
  */
 const DEPTH_MAX = 16;
 
@@ -26,7 +26,7 @@ export class WireReader {
   readonly #view: DataView;
   readonly #elementsMax: number;
   #elements = 0;
-  /** The number of lists that are not read to their end. */
+  /** The current nesting depth: the number of lists that were entered and not left yet. */
   #depth = 0;
   #at = 0;
 
@@ -41,7 +41,7 @@ export class WireReader {
     return this.#at;
   }
 
-  /** The elements of all lists that were entered or skipped. */
+  /** The total number of elements in all lists that were entered or skipped so far. */
   get elements(): number {
     return this.#elements;
   }
@@ -55,7 +55,7 @@ export class WireReader {
     return (type & 0xf0) === 0x90 || type === 0xdc || type === 0xdd;
   }
 
-  /** Returns the first element of the next value if that is a list, without reading it; otherwise null. */
+  /** Peeks at the first element of the next value, without advancing. Returns null unless that is a non-empty list. */
   first(): Wire {
     const [at, elements, depth] = [this.#at, this.#elements, this.#depth];
     const first = this.enter() > 0 ? this.read() : null;
@@ -93,7 +93,7 @@ export class WireReader {
     this.#depth -= 1;
   }
 
-  /** Skips the next value without creating it. The same limits apply. */
+  /** Skips the next value without building its lists. The limits for elements and depth still apply. */
   skip(): void {
     const length = this.enter();
     if (length >= 0) {
@@ -164,7 +164,7 @@ export class WireReader {
     }
   }
 
-  /** The type byte was already read. */
+  /** Reads a list whose type byte was just consumed. */
   #list(): Wire {
     this.#at -= 1;
     const length = this.enter();
@@ -176,7 +176,7 @@ export class WireReader {
 
   #float(): number {
     const value = this.#view.getFloat64(this.#take(8));
-    // Negative zero would not be encoded as the same value again.
+    // Accept only safe integers. Negative zero is refused too, because it would not survive being encoded again.
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
     throw new Flaw('a fraction has no place in a frame');
   }
@@ -192,7 +192,7 @@ export class WireReader {
 
   #binary(length: number): Uint8Array {
     const at = this.#take(length);
-    // A plain Uint8Array for any frame, because `subarray` of a Buffer takes twice as long.
+    // Create a plain Uint8Array view even if the frame is a Buffer, whose `subarray` takes twice as long.
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
   }
 
@@ -208,7 +208,7 @@ export class WireReader {
     return this.#view.getUint32(this.#take(4));
   }
 
-  /** Returns the position of the next `count` bytes. */
+  /** Advances by `count` bytes and returns the offset of the first. Throws `Flaw` at the end of the frame. */
   #take(count: number): number {
     const at = this.#at;
     this.#at = at + count;
