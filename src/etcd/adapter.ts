@@ -13,20 +13,18 @@ import type { Call } from './contract/call.ts';
 import { refuseJson, serveJson } from './gateway/server.ts';
 import { withoutScheme } from './grpc/authority.ts';
 import { PacedSocket } from './grpc/paced-socket.ts';
-import { refuse, serveGrpc, timeoutIn } from './grpc/server.ts';
+import { refuse, serveGrpc } from './grpc/server.ts';
 import { etcdError } from './contract/status.ts';
 import { Links } from './link/links.ts';
 import { Turns } from './link/turns.ts';
 import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
+import { OpenCall } from './open-call.ts';
 import type { Admit, EtcdNode, Sender, TurnClock } from './contract/node.ts';
 
-/** etcd answers a write by then, too: 5 s and two election timeouts. */
-const TIMEOUT_MS_MAX = 7_000;
 /** Below the node's limit for the requests of a connection. */
 const STREAMS_MAX = 1_000;
 /** Enough for a value of the largest size. With 64 KiB each such put would wait for several round trips. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
-const GONE = new Error('the client has gone');
 
 /** TCP asks a silent client after this time. */
 const KEEP_ALIVE_MS = 30_000;
@@ -96,26 +94,8 @@ export class EtcdAdapter {
     void serveGrpc(stream, method, call, this.#requestBytesMax);
   }
 
-  /** Most calls never look at their signal, which costs as much as the rest of a call. */
   #call(answer: Writable, socket: Socket, sender: Sender, headers: IncomingHttpHeaders): Call {
-    let given: AbortController | null = null;
-    return {
-      node: this.#node,
-      link: this.#links.of(socket, sender),
-      actions: sender.actions,
-      // The gateway has a prefix for what gRPC calls metadata.
-      requiresLeader: (headers['hasleader'] ?? headers['grpc-metadata-hasleader']) === 'true',
-      timeoutMs: Math.min(timeoutIn(headers) ?? TIMEOUT_MS_MAX, TIMEOUT_MS_MAX),
-      get signal() {
-        if (given !== null) return given.signal;
-        const controller = new AbortController();
-        given = controller;
-        const gone = (): void => controller.abort(GONE);
-        if (answer.destroyed) gone();
-        else answer.once('close', gone);
-        return controller.signal;
-      },
-    };
+    return new OpenCall({ node: this.#node, link: this.#links.of(socket, sender), sender, headers, answer });
   }
 
   /** Tells clients to use other nodes (GOAWAY). The calls that have begun go on. */

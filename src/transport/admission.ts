@@ -88,9 +88,9 @@ function refuseOrigin(
   mayRead: AdmissionRules['mayRead'] = () => false,
 ): HttpRefusal | null {
   // Clients of WebSocket version 8, which ws still supports, send `Sec-WebSocket-Origin` instead of `Origin`.
-  const origins = [headers.origin, headers['sec-websocket-origin']]
-    .flat()
-    .filter((each) => each !== undefined);
+  const { origin: plain, 'sec-websocket-origin': old } = headers;
+  if (plain === undefined && old === undefined) return null;
+  const origins = [plain, old].flat().filter((each) => each !== undefined);
   if (origins.every((origin) => allowedOrigins.includes(origin) || mayRead(origin))) return null;
   return {
     status: 403,
@@ -104,10 +104,10 @@ function refuseOrigin(
  * not read the answers, but it could keep the node making snapshots, and learn from errors which keys exist. Following
  * a link is allowed.
  */
-function refuseEmbedding({ origin, ...headers }: IncomingHttpHeaders): HttpRefusal | null {
+function refuseEmbedding(headers: IncomingHttpHeaders): HttpRefusal | null {
   const site = headers['sec-fetch-site'];
   const isForeign = site === 'cross-site' || site === 'same-site';
-  if (!isForeign || origin !== undefined || headers['sec-fetch-dest'] === 'document') return null;
+  if (!isForeign || headers.origin !== undefined || headers['sec-fetch-dest'] === 'document') return null;
   return {
     status: 403,
     code: 'INVALID_ARGUMENT',

@@ -9,6 +9,9 @@ import { hideSlashes } from './authority.ts';
 /** At most some 130 calls. */
 const PIECE_BYTES = 4 * 1024;
 
+/** So many bytes may wait in the socket although HTTP/2 was told that they are sent. */
+const HELD_BYTES_MAX = 32 * 1024;
+
 /** From RFC 9113, sections 3.4, 4.1, 4.2 and 6.2. */
 const PREFACE_BYTES = 24;
 const FRAME_HEADER_BYTES = 9;
@@ -73,8 +76,27 @@ export class PacedSocket extends Duplex {
     return piece;
   }
 
+  /**
+   * HTTP/2 writes the status of a call two turns after its response. Both are sent together, because a client can use
+   * neither alone, and each packet costs both sides as much as several calls.
+   */
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
-    this.#socket.write(Buffer.concat(chunks.map(({ chunk }) => chunk)), done);
+    const socket = this.#socket;
+    const data = Buffer.concat(chunks.map(({ chunk }) => chunk));
+    if (socket.writableLength + data.length > HELD_BYTES_MAX) {
+      socket.uncork();
+      socket.write(data, done);
+      return;
+    }
+    if (socket.writableCorked > 0) {
+      socket.write(data);
+      socket.uncork();
+    } else {
+      socket.cork();
+      socket.write(data);
+      setImmediate(() => setImmediate(() => socket.uncork()));
+    }
+    done();
   }
 
   override _final(done: () => void): void {

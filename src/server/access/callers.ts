@@ -34,7 +34,8 @@ export class Callers {
   /** Returns the caller of the request, and remembers it for `hasChanged`. */
   of(request: Request): ClientCaller {
     const caller = this.#find(request);
-    this.#known.set(request, caller);
+    // Without credentials the caller cannot change, and an entry for each call of an etcd client is expensive.
+    if (this.#access !== null) this.#known.set(request, caller);
     return caller;
   }
 
