@@ -48,8 +48,8 @@ export const BYTES_PER_TURN: TurnLimits = { all: 8 * 1024 * 1024, each: 512 * 10
  */
 export const BYTES_PER_MESSAGE = 512;
 /**
- * How many watches are ended in a turn when there is no leader. This takes about 4 ms, and the node must take part in
- * an election meanwhile.
+ * How many watches are ended in a turn when there is no leader or their connections have closed. This takes about 4 ms,
+ * and the node may have to take part in an election meanwhile.
  */
 export const ENDS_PER_TURN = 1_000;
 /** How many watches are checked again in a turn after the access rules have changed. */

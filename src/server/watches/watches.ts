@@ -76,6 +76,9 @@ export class Watches {
   /** The watches that are catching up from history and have credit, in the order in which they are served. */
   readonly #behind = new Set<Watch>();
   readonly #slow = new Set<ConnectionId>();
+  /** Closed connections whose watches are not all removed yet. They are also in `#slow`, so that they get no events. */
+  readonly #closed = new Set<ConnectionId>();
+  #removedInTurn = 0;
   readonly #untold: Untold;
   /** The paused work of sending new changes to up-to-date watches, resumed in the next turn; null if there is none. */
   #telling: Generator<number, void> | null = null;
@@ -116,7 +119,7 @@ export class Watches {
   }
 
   get wakeAt(): Millis {
-    const hasWork = this.#unchecked !== null || this.#untold.isThere;
+    const hasWork = this.#unchecked !== null || this.#closed.size > 0 || this.#untold.isThere;
     return hasWork || (this.#behind.size > 0 && !this.#isHeldBack) ? 0 : this.#silences.wakeAt;
   }
 
@@ -200,8 +203,22 @@ export class Watches {
   }
 
   closeConnection(connection: ConnectionId): void {
-    this.#slow.delete(connection);
-    for (const watch of this.#table.of(connection)) this.#remove(watch);
+    this.#slow.add(connection);
+    this.#closed.add(connection);
+    this.#removeClosed();
+  }
+
+  /** Removes the watches of closed connections up to the limit of a turn. Hundreds of connections may close at once. */
+  #removeClosed(): void {
+    for (const connection of this.#closed) {
+      for (const watch of this.#table.of(connection)) {
+        if (this.#removedInTurn === costs.ENDS_PER_TURN) return;
+        this.#remove(watch);
+        this.#removedInTurn += 1;
+      }
+      this.#closed.delete(connection);
+      this.#slow.delete(connection);
+    }
   }
 
   #remove(watch: Watch): void {
@@ -254,6 +271,8 @@ export class Watches {
 
   /** Sends changes and progress messages to the watches. Called once a turn, after the turn's entries were applied. */
   turn(now: Millis): void {
+    this.#removedInTurn = 0;
+    this.#removeClosed();
     this.#checkSome();
     this.#turnBytes.begin();
     this.#tellFollowers(now);

@@ -265,6 +265,18 @@ describe('a node', () => {
     expect([watch(1, 3), watch(1, 4)]).toEqual([['through 0'], refused]);
   });
 
+  it('removes the watches of many closed connections over several turns', () => {
+    const bench = new WatchBench();
+    const connections = [1, 2, 3];
+    for (const connection of connections)
+      for (let id = 1; id <= 800; id += 1) bench.watch(id, {}, connection);
+    for (const connection of connections) bench.watches.closeConnection(connection);
+    expect([bench.watches.count, bench.watches.wakeAt]).toEqual([1_400, 0]);
+    bench.watches.turn(0);
+    bench.watches.turn(0);
+    expect(bench.watches.count).toBe(0);
+  });
+
   it('that can no longer serve watches ends them all', () => {
     const bench = new WatchBench();
     bench.watch(1);
