@@ -59,6 +59,7 @@ export class PeerLink {
   readonly #outbox: Outbox;
   readonly #partial: PartialFrame;
   #phase: Phase = { name: 'greeting' };
+  #settingsDiffer: readonly string[] = [];
   /**
    * The timeout for an answer during the handshake, in heartbeat intervals. The normal timeout applies if it is longer.
    */
@@ -78,6 +79,11 @@ export class PeerLink {
     socket.on('close', () => this.#end('closed'));
     socket.on('error', (error) => this.#broken(error));
     if (other.dialled !== null) this.#sendFrame([owner.helloTo(other.dialled)]);
+  }
+
+  /** One sentence for each setting that differs between the two nodes. */
+  get settingsDiffer(): readonly string[] {
+    return this.#settingsDiffer;
   }
 
   /** The peer's hello, after we have accepted it. */
@@ -224,6 +230,7 @@ export class PeerLink {
   #greeted(hello: PeerHello): void {
     const verdict = this.#owner.judge(this, hello);
     if (!verdict.accept) return this.refuse(hello, verdict);
+    this.#settingsDiffer = verdict.warnings;
     this.#owner.settings(hello, verdict.warnings);
     if (this.other.dialled !== null) {
       this.#sendFrame(PING);

@@ -173,6 +173,11 @@ export class PeerLinks {
     });
   }
 
+  /** One sentence for each setting that differs between this node and a connected peer. */
+  get settingsDiffer(): readonly string[] {
+    return [...this.#slots.values()].flatMap(({ link }) => link?.settingsDiffer ?? []);
+  }
+
   stats(): PeerLinksStats {
     const peers = [...this.#slots.values()].map(({ id, dialler, link, downs, lastDown }) => ({
       id,

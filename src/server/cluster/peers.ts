@@ -126,6 +126,11 @@ export class Peers {
     );
   }
 
+  /** One sentence for each setting that differs between this node and a connected peer. */
+  get settingsDiffer(): readonly string[] {
+    return this.#links.settingsDiffer;
+  }
+
   /** A status message that says what this node is waiting for while it is not a member yet. */
   get waitingFor(): string {
     const { replaces } = this.#identity;

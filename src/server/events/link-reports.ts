@@ -10,18 +10,11 @@ const HOLDS_MS = 60_000;
 
 /** Collects warnings about connections for the node's status. */
 export class LinkReports {
-  readonly #settings = new Set<string>();
   readonly #contestedAt = new Map<string, Millis>();
 
   take({ kind, peer, code, message }: LinkWarning, log: Logger, now: Millis): void {
     log.warn({ kind, peer, code }, message);
-    if (kind === 'settings') this.#settings.add(message);
     if (kind === 'contested' && peer !== null) this.#contestedAt.set(peer, now);
-  }
-
-  /** The warning messages about settings that differ between this node and a peer. */
-  get settingsDiffer(): readonly string[] {
-    return [...this.#settings];
   }
 
   /** Returns the node ids that are each in use by two processes at the same time. */

@@ -29,7 +29,7 @@ export interface StatusSources {
   readonly identity: Identity | null;
   readonly life: Pick<CoreLife, 'core' | 'comparison'> | null;
   /** null until the data directory is open. */
-  readonly peers: Pick<Peers, 'linked' | 'members'> | null;
+  readonly peers: Pick<Peers, 'linked' | 'members' | 'settingsDiffer'> | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
   readonly freeBytes: number | null;
@@ -91,7 +91,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     recent: { syncs: syncs.status(now), wakes: wakes.status(now) },
     leaderChanges: sources.recentEvents.leaders.changes(now),
     settings: sharedSettings(settings),
-    settingsDiffer: sources.recentEvents.links.settingsDiffer,
+    settingsDiffer: sources.peers?.settingsDiffer ?? [],
     contested: sources.recentEvents.links.contested(now),
     insecure: settings.insecure,
     accessRules: rulesStatus(sources.accessRules),

@@ -142,6 +142,10 @@ test('differences in settings that may differ are reported on both sides, and th
     },
   ]);
   expect(n2.warnings.map((warning) => warning.kind)).toEqual(['settings']);
+  expect(n1.links.settingsDiffer).toEqual(['keyBytesMax is 1024 on n1 and 4096 on n2']);
+  await n2.links.close();
+  await until('the end of the link', () => !n1.links.isUp('n2'));
+  expect(n1.links.settingsDiffer).toEqual([]);
 });
 
 test('the error for an address that is not a peer port names that address', async () => {
