@@ -35,6 +35,6 @@ export function startKeysPanel({ form, prefix, keys, value }: KeysPanelParts, as
   });
   keys.addEventListener('click', ({ target }) => {
     const key = target instanceof HTMLElement ? target.dataset['key'] : undefined;
-    if (key !== undefined) void show(value, valuePath(key), valueView);
+    if (key !== undefined) void show(value, valuePath(key), (json, node) => valueView(json, node, key));
   });
 }

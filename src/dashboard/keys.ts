@@ -81,9 +81,11 @@ export function keysView({ keys, hasMore }: KeyPage, node: string): readonly Tre
   ];
 }
 
-export function valueView(json: unknown, node: string): readonly Tree[] {
+/** `escaped` names the key that was asked for. If that key is gone, the answer has the next one with this prefix. */
+export function valueView(json: unknown, node: string, escaped: string): readonly Tree[] {
   const [record] = listOf(fieldsOf(json)['records']);
-  if (record === undefined) return [el('p', {}, 'The key does not exist any more.')];
+  if (record === undefined || readKey(record).escaped !== escaped)
+    return [el('p', {}, 'The key does not exist any more.')];
   const { name, modRevision, version } = readKey(record);
   const { text, isText } = readBytes(fieldsOf(record)['value']);
   const shown = text.slice(0, VALUE_CHARACTERS_SHOWN);

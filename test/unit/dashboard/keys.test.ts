@@ -13,14 +13,15 @@ test('keys are requested from the node itself without values, and can contain an
 
 function shown(value: unknown): string {
   const records = [{ key: 'k', value, modRevision: 7, version: 2 }];
-  return valueView({ records }, 'n2').map(textIn).join('\n');
+  return valueView({ records }, 'n2', 'k').map(textIn).join('\n');
 }
 
 test('a value is shown as text, a long one only with its beginning, and binary data as bytes', () => {
   expect(shown('<b>')).toBe('k\n<b>\nAs n2 has it: revision 7, version 2');
   expect(shown('x'.repeat(9_000))).toContain('of which the beginning (8 KiB in all)');
   expect(shown({ b64: '/w==' })).toContain('ff');
-  expect(valueView({ records: [] }, 'n2').map(textIn)).toEqual(['The key does not exist any more.']);
+  for (const records of [[], [{ key: 'k2', value: 'of the next key' }]])
+    expect(valueView({ records }, 'n2', 'k').map(textIn)).toEqual(['The key does not exist any more.']);
 });
 
 test('a node without matching keys says so, and one with too many explains how to find them', () => {
