@@ -49,9 +49,10 @@ export const attack = {
     for (let round = 0; round < size.rounds; round += 1) {
       for (const [method, message] of GRPC_REQUESTS) {
         const stream = session.request({ ':method': 'POST', ':path': `/etcdserverpb.${method}` });
-        // The answer to a watch has no end.
         await once(stream.end(withPrefix(message)), 'response');
-        stream.close();
+        // The answer to a watch has no end.
+        if (method.startsWith('Watch')) stream.close();
+        else await once(stream.resume(), 'end');
       }
       for (const [path, body] of JSON_REQUESTS) {
         const [response] = await once(httpRequest({ ...target, method: 'POST', path }).end(body), 'response');

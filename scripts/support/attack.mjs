@@ -46,8 +46,11 @@ const ATTACKER_ADDRESS = '127.0.0.2';
 /** Small enough for an attack to fill in seconds, and large enough for a small cluster. */
 const HEAP_MIB = 192;
 const HONEST_CLIENTS = 4;
-/** Not measured: time to open connections and for V8 to compile. */
-const WARM_UP_MS = 1_000;
+/**
+ * The time before the throughput of honest clients is measured. V8 needs some 15 s to compile the nodes' code. Small
+ * attacks do not wait for that, so their share is relative to a slower node, and too high by a factor of up to three.
+ */
+const WARM_UP_MS = { full: 15_000, small: 1_000 };
 const BEFORE_MS = 2_000;
 
 /** Limits that no attack may exceed (docs/limits.md). */
@@ -107,7 +110,7 @@ export async function runAttack(name, size, change = {}) {
     const leader = await cluster.leader();
     const { term } = await leader.status();
     honest = await HonestClients.start(cluster.endpoints);
-    await pause(WARM_UP_MS);
+    await pause(WARM_UP_MS[size]);
     honest.takeRate();
     await pause(BEFORE_MS);
     const before = honest.takeRate();

@@ -51,8 +51,8 @@ export async function connectRaw(address, localAddress) {
 export async function answeredBy(socket) {
   if (socket.readyState !== socket.OPEN) return;
   await new Promise((resolve) => {
-    socket.once('close', resolve);
-    socket.once('pong', resolve);
+    const done = () => resolve(socket.off('close', done).off('pong', done));
+    socket.on('close', done).on('pong', done);
     socket.ping();
   });
 }
