@@ -16,10 +16,10 @@ import { PacedSocket } from './grpc/paced-socket.ts';
 import { refuse, serveGrpc } from './grpc/server.ts';
 import { etcdError } from './contract/status.ts';
 import { Links } from './link/links.ts';
-import { Turns } from './link/turns.ts';
+import { type TurnClock, Turns } from './link/turns.ts';
 import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
 import { OpenCall } from './open-call.ts';
-import type { Admit, EtcdNode, Sender, TurnClock } from './contract/node.ts';
+import type { Admit, EtcdNode, Sender } from './contract/node.ts';
 
 /** Below the node's limit for the requests of a connection. */
 const STREAMS_MAX = 1_000;
@@ -45,6 +45,8 @@ export class EtcdAdapter {
     this.#links = new Links(this.#turns);
     this.#requestBytesMax = requestBytesMax;
     this.#server = createServer({
+      // In MiB. With the default of 10, Node.js refuses calls while a large response is sent. The node has its own limit.
+      maxSessionMemory: 1_024,
       settings: { initialWindowSize: WINDOW_BYTES, maxConcurrentStreams: STREAMS_MAX },
     });
     // The connection is closed, and its calls end.

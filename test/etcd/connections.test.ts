@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import path from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 
 import { expect, test } from 'vitest';
@@ -49,6 +50,23 @@ test('a watch ends when the access token of its client is revoked', async () => 
   const server = [`--endpoints=https://${node.client}`, `--cacert=${authority}`];
   await promisify(execFile)('etcdctl', [...server, ...user, 'put', 'w', '1'], { env: ENVIRONMENT });
   await changed;
+  session.destroy();
+});
+
+test('a connection takes further calls while a response of 12 MB waits for its client', async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const node = await cluster.leader();
+  const body = Buffer.alloc(1_000_000);
+  for (let count = 0; count < 12; count += 1)
+    await fetch(`http://${node.client}/v1/kv/k${count}`, { method: 'PUT', body });
+  const session = connect(`http://${node.client}`);
+  const range = session.request({ ':method': 'POST', ':path': '/etcdserverpb.KV/Range' }).pause();
+  // The keys from `k` to `l`.
+  await once(range.end(Buffer.of(0, 0, 0, 0, 6, 0x0a, 1, 0x6b, 0x12, 1, 0x6c)), 'response');
+  const next = session.request({ ':method': 'POST', ':path': '/grpc.health.v1.Health/Check' });
+  const [headers] = await once(next.end(Buffer.alloc(5)), 'response');
+  expect(headers).toMatchObject({ ':status': 200 });
+  expect((await buffer(range)).length).toBeGreaterThan(12_000_000);
   session.destroy();
 });
 

@@ -49,7 +49,7 @@ export const LAW: Readonly<Record<string, Room>> = {
     },
   },
   dashboard: { uses: [], knows: ['client', 'wire'], packages: ['uplot'], node: false },
-  etcd: { uses: ['wire'], knows: ['kv', 'transport'], packages: ['protobufjs/minimal.js'], node: true },
+  etcd: { uses: ['wire'], knows: ['kv', 'transport'], packages: ['protobufjs'], node: true },
   server: {
     uses: ['raft', 'kv', 'storage', 'transport', 'wire', 'etcd'],
     knows: [],

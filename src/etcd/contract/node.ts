@@ -13,13 +13,6 @@ export interface EtcdNode {
   readonly needsCredentials: boolean;
 }
 
-export interface TurnClock {
-  /** Returns milliseconds of a monotonic clock. */
-  now(): number;
-  /** Runs the task after all events that have already arrived. */
-  endOfTurn(task: () => void): unknown;
-}
-
 /** What this node knows of its cluster. */
 export interface EtcdCluster {
   readonly term: number;

@@ -6,8 +6,9 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { hideSlashes } from './authority.ts';
 
-/** At most some 130 calls. */
-const PIECE_BYTES = 4 * 1024;
+/** A piece ends with the frame that reaches one of these limits. A call has two frames or more. */
+const PIECE_FRAMES = 32;
+const PIECE_BYTES = 16 * 1024;
 
 /** So many bytes may wait in the socket although HTTP/2 was told that they are sent. */
 const HELD_BYTES_MAX = 32 * 1024;
@@ -21,9 +22,10 @@ const HEADERS_FRAME = 1;
 export class PacedSocket extends Duplex {
   readonly #socket: Socket;
   readonly #turn: () => Promise<void>;
-  /** What comes next. Frames are passed on one by one until the first call, whose headers may need `hideSlashes`. */
-  #expected: 'preface' | 'frame' | 'anything' = 'preface';
-  /** Received and not passed on yet. The socket is paused while this has a piece. */
+  /** The bytes until the next frame begins. */
+  #restBytes = PREFACE_BYTES;
+  #hasSeenCall = false;
+  /** The bytes that were received and not passed on yet. The socket is paused while they are more than a frame. */
   #received: Buffer = Buffer.alloc(0);
   #isWanted = false;
 
@@ -48,31 +50,31 @@ export class PacedSocket extends Duplex {
 
   #passOn(): void {
     if (!this.#isWanted) return;
-    if (this.#nextBytes() === 0) return void this.#socket.resume();
+    const piece = this.#takePiece();
+    if (piece.length === 0) return void this.#socket.resume();
     this.#isWanted = false;
-    void this.#turn().then(() => this.push(this.#takePiece()));
+    void this.#turn().then(() => this.push(piece));
   }
 
-  /** Returns the size of the next piece, or 0 if it has not arrived completely. */
-  #nextBytes(): number {
-    const { length } = this.#received;
-    if (this.#expected === 'anything') return Math.min(length, PIECE_BYTES);
-    if (this.#expected === 'preface') return length < PREFACE_BYTES ? 0 : PREFACE_BYTES;
-    if (length < FRAME_HEADER_BYTES) return 0;
-    // HTTP/2 closes the connection when it sees the header of a larger frame.
-    const bytes = FRAME_HEADER_BYTES + Math.min(this.#received.readUIntBE(0, 3), FRAME_BYTES_MAX);
-    return length < bytes ? 0 : bytes;
-  }
-
+  /** Returns no bytes if more must arrive first. */
   #takePiece(): Buffer {
-    const piece = this.#received.subarray(0, this.#nextBytes());
-    this.#received = this.#received.subarray(piece.length);
-    if (this.#expected === 'preface') {
-      this.#expected = 'frame';
-    } else if (this.#expected === 'frame' && piece[3] === HEADERS_FRAME) {
-      hideSlashes(piece.subarray(FRAME_HEADER_BYTES));
-      this.#expected = 'anything';
+    const received = this.#received;
+    let end = this.#restBytes;
+    for (let frames = 0; frames < PIECE_FRAMES && end < PIECE_BYTES; frames += 1) {
+      if (end + FRAME_HEADER_BYTES > received.length) break;
+      const payloadBytes = received.readUIntBE(end, 3);
+      const payloadAt = end + FRAME_HEADER_BYTES;
+      // HTTP/2 closes the connection when it sees the header of a larger frame.
+      if (!this.#hasSeenCall && received[end + 3] === HEADERS_FRAME && payloadBytes <= FRAME_BYTES_MAX) {
+        if (payloadAt + payloadBytes > received.length) break;
+        hideSlashes(received.subarray(payloadAt, payloadAt + payloadBytes));
+        this.#hasSeenCall = true;
+      }
+      end = payloadAt + payloadBytes;
     }
+    const piece = received.subarray(0, end);
+    this.#restBytes = end - piece.length;
+    this.#received = received.subarray(piece.length);
     return piece;
   }
 

@@ -3,10 +3,16 @@
  * adapter calls `take` before each small piece of work. When the time of a turn is used up, the pieces wait, and callers
  * get one piece each in rotation.
  */
-import type { TurnClock } from '../contract/node.ts';
+
+export interface TurnClock {
+  /** Returns milliseconds of a monotonic clock. */
+  now(): number;
+  /** Runs the task after all events that have already arrived. */
+  endOfTurn(task: () => void): unknown;
+}
 
 /** The time that the adapter may use in one turn. The piece that begins last may exceed it. */
-const TURN_MS = 4;
+const TURN_MS = 2;
 
 export class Turns {
   readonly #clock: TurnClock;

@@ -32,14 +32,16 @@ test('a long response is written in steps, with the same result as at once', asy
   expect(text === JSON.stringify(TxnResponse.toJson(LONG))).toBe(true);
 });
 
+function compare(one: { version: number }, other: { version: number }): number {
+  return ((one.version * 7) % 100) - ((other.version * 7) % 100);
+}
+
 test('a long list is sorted in steps, and equal items keep their order', async () => {
   let steps = 0;
   const link = new NodeLink(
     () => {},
     async () => void (steps += 1),
   );
-  const compare = (one: { version: number }, other: { version: number }): number =>
-    ((one.version * 7) % 100) - ((other.version * 7) % 100);
   expect(await sortedInSteps(small, compare, { link })).toEqual(small.toSorted(compare));
   expect(steps).toBeGreaterThan(20);
 });
@@ -74,7 +76,7 @@ test('when the time of a turn is used up, callers get one piece of work each in 
   const done: string[] = [];
   const work = async (caller: string): Promise<void> => {
     await turns.take(caller);
-    now += 2;
+    now += 1;
     done.push(`${caller} in turn ${turn}`);
   };
   await work('a');
