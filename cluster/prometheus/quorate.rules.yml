@@ -55,9 +55,12 @@ groups:
           summary: "{{ $labels.job }} stops if one more node fails"
           runbook: docs/operations.md#no-spare-node
 
+      # A follower knows only of the commits that it has received, so the second line compares it with the others. It uses
+      # their index of a minute ago, because Prometheus does not read all nodes at the same moment.
       - alert: QuorateNodeBehind
         expr: |
           quorate_commit_index - quorate_applied_index > 10000
+          or quorate_applied_index < on (job) group_left () max by (job) (quorate_commit_index offset 1m)
           or quorate_has_leader == 0
           or quorate_phase{phase=~"starting|recovering"} == 1
         for: 10m

@@ -75,6 +75,22 @@ tests:
           - { labels: '{alertname="QuorateNodeBehind"}', value: 1 }
       - { expr: *firing, eval_time: 30m, exp_samples: [] }
 
+  - name: a follower receives entries too slowly, and applies all that it has received
+    interval: 1m
+    input_series:
+      - { series: 'quorate_commit_index{job="quorate",instance="n1"}', values: "0+60000x60" }
+      - { series: 'quorate_applied_index{job="quorate",instance="n1"}', values: "0+60000x60" }
+      - { series: 'quorate_commit_index{job="quorate",instance="n2"}', values: &slow "0+30000x24 1500000+60000x35" }
+      - { series: 'quorate_applied_index{job="quorate",instance="n2"}', values: *slow }
+      # This node is current, but Prometheus reads it 15 s before the others.
+      - { series: 'quorate_applied_index{job="quorate",instance="n3"}', values: "0 45000+60000x59" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="QuorateNodeBehind",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="n2"}', value: 1 }
+      - { expr: *firing, eval_time: 30m, exp_samples: [] }
+
   - name: a damaged chunk was replaced; the alert ends an hour later
     interval: 1m
     input_series:
