@@ -4,23 +4,30 @@
  *
  *   npm run build && node scripts/alerts.mjs [ALERT…]
  */
-import { cp, mkdir, mkdtemp, open, readFile, rm, statfs, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, open, readFile, rm, statfs, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { spawn } from 'node:child_process';
+import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+
+import { connect, QuorateError } from 'quorate';
 
 import { run } from './engine/command.mjs';
 import { findProgram } from './engine/system-packages.mjs';
 import { freeAddresses } from './support/free-ports.mjs';
 import { Leftovers } from './support/leftovers.mjs';
-import { LocalCluster } from './support/local-cluster.mjs';
+import { LocalCluster, startArgs } from './support/local-cluster.mjs';
+import { LocalNode } from './support/local-node.mjs';
 import { buildMachineFaults } from './support/machine-faults.mjs';
 import { waitFor } from './support/wait-for.mjs';
 
-const RULES = fileURLToPath(new URL('../cluster/prometheus/quorate.rules.yml', import.meta.url));
-const QUORATE = fileURLToPath(new URL('../dist/bin/quorate.js', import.meta.url));
+const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const RULES = await readFile(path.join(ROOT, 'cluster/prometheus/quorate.rules.yml'), 'utf8');
+const QUORATE = path.join(ROOT, 'dist/bin/quorate.js');
 const PATIENCE_MS = 120_000;
+/** Some ten thousand long keys fill this heap. */
+const SMALL_HEAP = '--max-old-space-size=192';
 
 /** Places in the page that controls the machine below the nodes (test/support/faults/machine-faults.c). */
 const CLOCK_AHEAD_NS = 0;
@@ -33,11 +40,14 @@ const page = path.join(machine, 'page');
 await writeFile(page, Buffer.alloc(4_096));
 const faults = buildMachineFaults(machine);
 if ('why' in faults) throw new Error(faults.why);
-const shim = { LD_PRELOAD: faults.library, QUORATE_TEST_MACHINE: page };
-const cluster = await LocalCluster.start({ name: 'alerts', tls: true, args: ['--drills'], env: shim });
+const variables = { LD_PRELOAD: faults.library, QUORATE_TEST_MACHINE: page, NODE_OPTIONS: SMALL_HEAP };
+const cluster = await LocalCluster.start({ name: 'alerts', tls: true, args: ['--drills'], env: variables });
 const tls = String(cluster.clientKeys);
 const [address = ''] = await freeAddresses(1);
 try {
+  const caused = new Set(troubles().flatMap(({ alerts }) => alerts));
+  for (const [, name = ''] of RULES.matchAll(/- alert: (\w+)/gu))
+    if (!caused.has(name)) throw new Error(`no trouble causes ${name}; add one to this script`);
   await startPrometheus();
   const wanted = process.argv.slice(2);
   for (const { alerts, cause, end } of troubles()) {
@@ -143,13 +153,108 @@ function troubles() {
       cause: () => renewCertificates(5),
       end: () => renewCertificates(100),
     },
+    {
+      alerts: ['QuorateVersionsDiffer'],
+      cause: async () => {
+        one.use(await otherVersion());
+        await restart(one)();
+      },
+      end: async () => {
+        one.use();
+        await restart(one)();
+      },
+    },
+    starvedProcess(three),
+    copiedNode(one),
+    {
+      alerts: ['QuorateMemoryFilling'],
+      cause: fillMemory,
+      end: async () => {
+        await quorate('delete', '--prefix', 'long/');
+        await quorate('compact');
+      },
+    },
   ];
+}
+
+/** The process runs only four times a second, as on an overloaded machine. @param {LocalNode} node @returns {Trouble} */
+function starvedProcess(node) {
+  const over = new AbortController();
+  let starving = Promise.resolve();
+  const starve = async () => {
+    while (!over.signal.aborted) {
+      node.pause();
+      await pause(250);
+      node.resume();
+      await pause(10);
+    }
+  };
+  return {
+    alerts: ['QuorateEventLoopSlow'],
+    cause: async () => {
+      starving = starve();
+    },
+    end: async () => {
+      over.abort();
+      await starving;
+    },
+  };
+}
+
+/**
+ * A copy of the node's machine runs beside the original. Both must connect to the others, which the node with the smallest id
+ * does. @param {LocalNode} original @returns {Trouble}
+ */
+function copiedNode(original) {
+  /** @type {LocalNode | undefined} */
+  let copy;
+  return {
+    alerts: ['QuorateStatesDiffer'],
+    cause: async () => {
+      const [client = '', peer = ''] = await freeAddresses(2);
+      const plan = { id: original.id, client, peer, dataDir: path.join(cluster.folder, 'copied-machine') };
+      await original.stop();
+      await cp(original.dataDir, plan.dataDir, { recursive: true });
+      await original.start();
+      const args = startArgs(plan, cluster.name, cluster.peers.replace(original.peer, peer));
+      copy = new LocalNode(
+        { ...plan, args: [...args, '--tls', path.join(tls, '..', original.id)] },
+        leftovers,
+      );
+      copy.launch();
+    },
+    end: async () => await copy?.kill9(),
+  };
+}
+
+/** Writes keys until the cluster refuses more. */
+async function fillMemory() {
+  const db = await connect(cluster.endpoints, { tls, timeoutMs: 30_000 });
+  try {
+    for (let batch = 0; ; batch += 1) {
+      const keys = Array.from({ length: 100 }, (_, at) => `long/${batch}/${at}/`.padEnd(4_000, 'k'));
+      await db.txn({ do: keys.map((key) => ({ put: key, value: '' })) });
+    }
+  } catch (error) {
+    if (!QuorateError.is(error) || error.code !== 'NO_SPACE') throw error;
+  } finally {
+    await db.close();
+  }
+}
+
+/** Copies the built package, gives it another version number, and returns its command line. */
+async function otherVersion() {
+  const folder = path.join(cluster.folder, 'other-version');
+  await cp(path.join(ROOT, 'dist'), path.join(folder, 'dist'), { recursive: true });
+  await symlink(path.join(ROOT, 'node_modules'), path.join(folder, 'node_modules'));
+  await writeFile(path.join(folder, 'package.json'), JSON.stringify({ type: 'module', version: '99.0.0' }));
+  return path.join(folder, 'dist/bin/quorate.js');
 }
 
 /** For alerts that fire at first, or end by themselves. */
 async function nothing() {}
 
-/** @param {LocalCluster['nodes'][number]} node */
+/** @param {LocalNode} node */
 function restart(node) {
   return async () => {
     await node.stop();
@@ -183,9 +288,7 @@ async function quorate(...args) {
 async function startPrometheus() {
   const folder = path.join(cluster.folder, 'prometheus');
   await mkdir(folder);
-  const rules = (await readFile(RULES, 'utf8'))
-    .replaceAll(/^ +for: .*\n/gmu, '')
-    .replaceAll(/\[(?:1h|\d+m)\]/gu, '[20s]');
+  const rules = RULES.replaceAll(/^ +for: .*\n/gmu, '').replaceAll(/\[(?:1h|\d+m)\]/gu, '[20s]');
   await writeFile(path.join(folder, 'rules.yml'), rules);
   const settings = {
     global: { scrape_interval: '1s', evaluation_interval: '1s' },
