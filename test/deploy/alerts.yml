@@ -80,7 +80,10 @@ tests:
     input_series:
       - { series: 'quorate_commit_index{job="quorate",instance="n1"}', values: "0+60000x60" }
       - { series: 'quorate_applied_index{job="quorate",instance="n1"}', values: "0+60000x60" }
-      - { series: 'quorate_commit_index{job="quorate",instance="n2"}', values: &slow "0+30000x24 1500000+60000x35" }
+      - {
+          series: 'quorate_commit_index{job="quorate",instance="n2"}',
+          values: &slow "0+30000x24 1500000+60000x35",
+        }
       - { series: 'quorate_applied_index{job="quorate",instance="n2"}', values: *slow }
       # This node is current, but Prometheus reads it 15 s before the others.
       - { series: 'quorate_applied_index{job="quorate",instance="n3"}', values: "0 45000+60000x59" }
