@@ -47,7 +47,7 @@ test('a node runs as a systemd service, and is restarted unless only an operator
   await machine.run('systemctl stop quorate-backup');
   expect(await machine.run('systemctl show quorate-backup --value --property Result')).toBe('success\n');
 
-  await machine.run(commandsIn(PAGE, 'Restart and update'));
+  await machine.run(commandsIn(PAGE, 'Restart'));
   await machine.run('systemctl stop quorate');
   expect(await machine.property('Result')).toBe('success');
 

@@ -1,0 +1,285 @@
+/** Follows docs/operations.md with the commands that it extracts from the page. programs.ts lists what is not real here. */
+import { X509Certificate } from 'node:crypto';
+import dns from 'node:dns';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { connect as connectTls } from 'node:tls';
+import { expect, onTestFinished, test, vi } from 'vitest';
+
+import { SteadyWriter } from '../../../scripts/support/steady-writer.mjs';
+import { waitFor } from '../../../scripts/support/wait-for.mjs';
+import { connect } from '../../../src/client/index.ts';
+import { readText } from '../../tidy/repository.ts';
+import { blocksOf, codeBelow } from './page.ts';
+import { IMITATED, NOT_RUN } from './programs.ts';
+import { Site } from './site.ts';
+
+const PAGE = 'docs/operations.md';
+const SERVICE_PAGE = 'cluster/systemd/README.md';
+const TEN_LINES = 'Try it in ten lines';
+const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
+const [N1, N2, N3] = ADDRESSES;
+const NEEDS_LINUX = 'only Linux has a loopback address for each machine';
+/** Not a guarantee, only a timeout: the test starts some sixty processes, one after the other. */
+const TIMEOUT_MS = 600_000;
+const PATIENT = { timeoutMs: 30_000 };
+
+/** A reader of the page, who remembers which commands were used. */
+class Operator {
+  readonly site: Site;
+  readonly unused = new Set(
+    blocksOf(PAGE).flatMap(({ heading, language, code }) =>
+      language === 'sh' && heading !== TEN_LINES ? [code] : [],
+    ),
+  );
+
+  constructor(site: Site) {
+    this.site = site;
+  }
+
+  /** Runs the blocks below a heading, or the one at `step`, for n3 or another `node`. Returns their output. */
+  async follow(heading: string, { step, node = N3 }: { step?: number; node?: string } = {}): Promise<string> {
+    const blocks = codeBelow(PAGE, heading, 'sh').filter((_, at) => step === undefined || at === step);
+    let out = '';
+    for (const code of blocks) {
+      // On a busy machine the doctor is right to report a slow disk or process, with exit code 7.
+      const tolerant = code.replace(/^quorate doctor/mu, '$& || [ $? = 7 ]');
+      out += await this.site.type(tolerant.replaceAll(`root@${N3}`, `root@${node}`));
+      this.unused.delete(code);
+    }
+    return out;
+  }
+
+  /** Installs the service on a machine that has its certificates, as cluster/systemd describes it. */
+  async installService(id: string, address: string, more: object = {}): Promise<void> {
+    const [example = ''] = codeBelow(SERVICE_PAGE, 'Install', 'json');
+    const { peers, ...others } = JSON.parse(example);
+    const own = { id, client: `${address}:7400`, peers: { ...peers, [id]: `${address}:7401` } };
+    await this.#writeSettings(address, 'home/node.json', { ...others, ...own, ...more });
+    const [commands = ''] = codeBelow(SERVICE_PAGE, 'Install', 'sh');
+    await this.site.type(`ssh root@${address} '${commands.replace('certs/n1', `certs/${id}`)}'`);
+  }
+
+  async addSettings(address: string, more: object): Promise<void> {
+    const file = 'etc/quorate/node.json';
+    const before = JSON.parse(await readFile(path.join(this.site.rootOf(address), file), 'utf8'));
+    await this.#writeSettings(address, file, { ...before, ...more });
+  }
+
+  async kill(address: string): Promise<void> {
+    await this.site.type(`ssh root@${address} systemctl kill --signal KILL quorate`);
+  }
+
+  async #writeSettings(address: string, file: string, settings: object): Promise<void> {
+    const root = this.site.rootOf(address);
+    const text = this.site
+      .localize(JSON.stringify(settings))
+      .replaceAll(/"\/(?=etc\/|var\/(?:lib|log)\/)/gu, `"${root}/`);
+    await writeFile(path.join(root, file), text);
+  }
+}
+
+test(
+  'an operator who follows the page installs, secures, restarts and repairs a cluster, and uses every command',
+  async (context) => {
+    if (process.platform !== 'linux') return context.skip(NEEDS_LINUX);
+    const operator = new Operator(await Site.create());
+    await install(operator);
+    await secure(operator);
+    await makeRoom(operator);
+    await changeCertificates(operator);
+    await investigate(operator);
+    await loseMajority(operator);
+    await replaceNode(operator);
+    expect([...operator.unused], 'commands of the page that this test does not run').toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
+test('the ten lines are the same in the README, and give each of three clients only its rights', async (context) => {
+  const [lines = ''] = codeBelow(PAGE, TEN_LINES, 'sh');
+  expect(codeBelow('README.md', 'A secured cluster in ten lines', 'sh')).toEqual([lines]);
+  expect(lines.trim().split('\n')).toHaveLength(10);
+  if (process.platform !== 'linux') return context.skip(NEEDS_LINUX);
+  const site = await Site.create();
+  expect(await site.type(lines)).toContain('"id":"n1"');
+
+  const endpoints = site.localize('quorates://127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420');
+  const certs = path.join(site.home, 'certs');
+  const denied = { code: 'PERMISSION_DENIED' };
+  await using app = await connect(endpoints, { tls: path.join(certs, 'app'), ...PATIENT });
+  expect((await app.get('app/greeting'))?.text()).toBe('hello');
+  await expect(app.put('other', 'key')).rejects.toMatchObject(denied);
+  await using backup = await connect(endpoints, { tls: path.join(certs, 'backup'), ...PATIENT });
+  await expect(backup.delete('app/greeting')).rejects.toMatchObject(denied);
+  const asBoard = 'curl --silent --cacert certs/ca.crt --oauth2-bearer "$(cat board.token)"';
+  expect(await site.type(`${asBoard} https://127.0.0.1:7400/v1/kv/app/greeting`)).toContain(denied.code);
+});
+
+test('the text of the page names only commands that are in its blocks', () => {
+  const blocks = blocksOf(PAGE);
+  const commands = blocks.flatMap(({ language, code }) => (language === 'sh' ? [code] : [])).join('\n');
+  const programs = ['quorate', 'curl', ...Object.keys(IMITATED), ...Object.keys(NOT_RUN)];
+  const named =
+    readText(PAGE).match(new RegExp(`(?<=\`)(?:${programs.join('|')})\\s[^\`]+(?=\`)`, 'gu')) ?? [];
+  expect(named).toContain('quorate doctor');
+  expect(named.filter((command) => !commands.includes(command.replaceAll(/\s+/gu, ' ')))).toEqual([]);
+  expect(blocks.filter(({ language, code }) => language !== 'sh' && /^\$ /mu.test(code))).toEqual([]);
+});
+
+async function install(operator: Operator): Promise<void> {
+  for (const address of ADDRESSES) await operator.site.newMachine(address);
+  await operator.follow('Install', { step: 0 });
+  for (const [at, address] of ADDRESSES.entries()) await operator.installService(`n${at + 1}`, address);
+  await operator.follow('Find out what is wrong', { step: 0 });
+  await operator.follow('Install', { step: 1 });
+}
+
+/** The new settings need a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
+async function secure(operator: Operator): Promise<void> {
+  const { site } = operator;
+  await operator.follow('Give a cluster access rules');
+  for (const address of ADDRESSES) await operator.addSettings(address, accessSettings());
+
+  resolveEveryNameTo(ADDRESSES.map((address) => site.localize(address)));
+  const tls = path.join(site.home, 'certs/ops');
+  await using db = await connect('quorates://kv.example.com:7400', { tls, discover: false, ...PATIENT });
+  const writer = new SteadyWriter(db);
+  try {
+    await operator.follow('Restart a node', { node: N1 });
+    await operator.follow('Upgrade', { node: N2 });
+    await enlargeHeap(operator);
+  } finally {
+    await writer.stop();
+  }
+  expect(writer.failures).toEqual([]);
+  expect(await db.count({ prefix: 'steady/' })).toBe(writer.acknowledged.size);
+
+  const refused = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/secret`;
+  expect(await site.type(refused)).toContain('PERMISSION_DENIED');
+  await waitFor('the refusal in the audit trail', async () =>
+    (await operator.follow('Who did what')).includes('"caller":"cert:app"') ? true : undefined,
+  );
+}
+
+/** Restarts n3. */
+async function enlargeHeap(operator: Operator): Promise<void> {
+  await operator.follow('Memory is full');
+  await operator.follow('Install', { step: 1 });
+  const pid = (await readFile(path.join(operator.site.rootOf(N3), 'pid'), 'utf8')).trim();
+  expect(await readFile(`/proc/${pid}/environ`, 'utf8')).toContain('NODE_OPTIONS=--max-old-space-size=8192');
+}
+
+async function makeRoom(operator: Operator): Promise<void> {
+  const { site } = operator;
+  await site.type('quorate put app/cache/a unneeded');
+  expect(await operator.follow('A disk is full', { step: 0 })).toContain('var/lib/quorate');
+  expect(await operator.follow('A disk is full', { step: 1 }), 'one deleted key').toMatch(/^1\n/u);
+}
+
+async function changeCertificates(operator: Operator): Promise<void> {
+  const { site } = operator;
+  const appGets = async (code: string): Promise<void> => {
+    const request = `curl --silent ${certificateOf('app')} https://${N1}:7400/v1/kv/app/none`;
+    await waitFor(code, async () => ((await site.type(request)).includes(code) ? true : undefined));
+  };
+  await appGets('NOT_FOUND');
+  await operator.follow('Revoke a certificate');
+  await appGets('CERT_REVOKED');
+
+  await operator.follow('Renew certificates');
+  for (const [at, address] of ADDRESSES.entries()) {
+    const renewed = new X509Certificate(await readFile(path.join(site.home, `certs/n${at + 1}/tls.crt`)));
+    await waitFor(`the new certificate of ${address}`, async () =>
+      (await fingerprintOf(site.localize(address))) === renewed.fingerprint256 ? true : undefined,
+    );
+  }
+  await appGets('NOT_FOUND');
+}
+
+async function investigate(operator: Operator): Promise<void> {
+  await operator.site.newMachine('10.0.0.9');
+  expect(await operator.follow('Find out what is wrong')).toMatch(/^n3\t/mu);
+  expect(await operator.follow('The log of a node')).toMatch(/n\d leads/u);
+  for (const heading of [
+    'The leader changes often',
+    'States differ',
+    'Clocks',
+    'A backup is overdue',
+    'Back up',
+  ])
+    await operator.follow(heading);
+  // The leader refuses a transfer while the other nodes are behind, which they can be on a busy machine.
+  await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
+}
+
+async function loseMajority(operator: Operator): Promise<void> {
+  const { site } = operator;
+  for (const address of [N2, N3]) await operator.kill(address);
+  await operator.follow('A node is down');
+  // While n2 is down, a write needs the disk of n1. No backup has this key.
+  await site.type('quorate put app/kept "by n1"');
+  await operator.kill(N3);
+  await operator.follow('Lose a majority', { step: 0 });
+
+  for (const address of [N2, N3]) {
+    await operator.kill(address);
+    await site.newMachine(address);
+  }
+  await operator.follow('Lose a majority', { step: 1 });
+  await prepareMachine(operator, 'n2', N2);
+  await prepareMachine(operator, 'n3', N3);
+  await operator.follow('Restore');
+  expect(await site.type('quorate get app/kept')).toBe('by n1');
+}
+
+async function replaceNode(operator: Operator): Promise<void> {
+  const { site } = operator;
+  const address = '10.0.0.4';
+  await operator.kill(N3);
+  await site.newMachine(address);
+  await operator.follow('Replace a node', { step: 0 });
+  await prepareMachine(operator, 'n3', address);
+  await operator.follow('Replace a node', { step: 1 });
+  await operator.follow('A replica was repaired', { node: address });
+  // While n1 is down, a read needs the new node.
+  await operator.kill(N1);
+  expect(await site.type('quorate get app/kept')).toBe('by n1');
+}
+
+/** Does step 3 of "Replace a node". */
+async function prepareMachine(operator: Operator, id: string, address: string): Promise<void> {
+  await operator.site.type(`ssh root@${address} mkdir -p certs/${id}
+    scp certs/${id}/* access-rules access-tokens root@${address}:certs/${id}/`);
+  await operator.installService(id, address, accessSettings());
+}
+
+function accessSettings(): object {
+  return JSON.parse(codeBelow(PAGE, 'Give a cluster access rules', 'json').join(''));
+}
+
+/** Returns the options of curl for a client. */
+function certificateOf(client: string): string {
+  return `--cacert certs/ca.crt --cert certs/${client}/tls.crt --key certs/${client}/tls.key`;
+}
+
+async function fingerprintOf(host: string): Promise<string> {
+  const socket = connectTls({ host, port: 7400, rejectUnauthorized: false });
+  try {
+    await once(socket, 'secureConnect');
+    return socket.getPeerCertificate().fingerprint256;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/** Answers as a name server with one record for each address, always in the same order. A test cannot add a real name. */
+function resolveEveryNameTo(addresses: readonly string[]): void {
+  const records = addresses.map((address) => ({ address, family: 4 }));
+  const lookup = vi.spyOn(dns, 'lookup').mockImplementation((...args: readonly unknown[]) => {
+    const answer = args.at(-1);
+    if (typeof answer === 'function') process.nextTick(answer, null, records);
+  });
+  onTestFinished(() => lookup.mockRestore());
+}
