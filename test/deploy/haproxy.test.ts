@@ -3,13 +3,14 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { get } from 'node:https';
 import path from 'node:path';
 
-import { expect, onTestFailed, test } from 'vitest';
+import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 
+import { Build } from '../../scripts/planted/build.mjs';
 import { freePorts } from '../../scripts/support/free-ports.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
 import { startCluster, type Cluster } from '../support/cluster.ts';
-import { readText } from '../tidy/repository.ts';
+import { readText, ROOT } from '../tidy/repository.ts';
 import { type Program, startProgram } from './support/program.ts';
 
 interface Proxy {
@@ -19,7 +20,9 @@ interface Proxy {
   readonly leader: string;
 }
 
-test('clients behind HAProxy see no failed call while each node is restarted', async () => {
+test('clients behind HAProxy see no failed call while each node is restarted, and then upgraded', async () => {
+  const next = await Build.withPatch(ROOT, path.join(ROOT, 'test/compatibility/next-version.patch'));
+  onTestFinished(() => next.dispose());
   await using cluster = await startCluster({ tls: true });
   const { program, any, leader } = await startProxy(cluster);
   await using _ = program;
@@ -41,11 +44,14 @@ test('clients behind HAProxy see no failed call while each node is restarted', a
     for (; !over.signal.aborted; calls += 1)
       await db.put('count', String(calls)).catch((cause) => failures.push(cause));
   })();
-  for (const node of cluster.nodes) {
-    await node.stop();
-    await node.start();
-    const before = calls;
-    await waitFor('more calls', () => (calls > before + 10 ? true : undefined));
+  for (const main of [undefined, next.main]) {
+    for (const node of cluster.nodes) {
+      await node.stop();
+      node.use(main);
+      await node.start();
+      const before = calls;
+      await waitFor('more calls', () => (calls > before + 10 ? true : undefined));
+    }
   }
   over.abort();
   await load;
