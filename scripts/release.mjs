@@ -3,8 +3,9 @@
  *
  *   1  sets the version in package.json and the lockfile, and the date in the changelog
  *   2  builds, and records the data of this version for the tests of later ones (record-version.mjs)
- *   3  checks the package: its files and types, and an install in an empty project (test/package)
- *   4  writes to `release/`: the package, its list of packages (CycloneDX), and the SHA-256 of both
+ *   3  packs it, and keeps the package of a minor version for the same tests (test/compatibility)
+ *   4  checks the package: its files and types, and an install in an empty project (test/package)
+ *   5  leaves in `release/`: the package, its list of packages (CycloneDX), and the SHA-256 of both
  *
  * Stops at the first problem, and prints how to undo the changes. Publishes nothing and creates no commit; it prints the commands
  * for that. To try it without changing this tree, run it in a clone.
@@ -13,7 +14,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -22,6 +23,7 @@ import { listOfPackages } from './support/list-of-packages.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const RELEASE = path.join(ROOT, 'release');
+const KEPT_PACKAGES = path.join(ROOT, 'test/compatibility/packages');
 const MANIFEST = path.join(ROOT, 'package.json');
 const CHANGELOG = path.join(ROOT, 'CHANGELOG.md');
 const UNRELEASED = /^## (?:\d+\.\d+\.\d+ – )?unreleased$/imu;
@@ -49,11 +51,13 @@ show('npm', 'run', '--silent', 'build');
 show(process.execPath, 'scripts/record-version.mjs');
 const today = new Date().toISOString().slice(0, 10);
 await writeFile(CHANGELOG, changelog.replace(UNRELEASED, `## ${version} – ${today}`));
-show('npx', 'vitest', 'run', '--project', 'package', '--project', 'compatibility');
 
 await rm(RELEASE, { recursive: true, force: true });
 await mkdir(RELEASE);
-run('npm', 'pack', '--silent', '--pack-destination', RELEASE);
+const packed = run('npm', 'pack', '--silent', '--pack-destination', RELEASE);
+if (version.endsWith('.0')) await cp(path.join(RELEASE, packed), path.join(KEPT_PACKAGES, packed));
+show('npx', 'vitest', 'run', '--project', 'package', '--project', 'compatibility');
+
 await writeFile(path.join(RELEASE, `quorate-${version}.cdx.json`), await listOfPackages(ROOT));
 const names = (await readdir(RELEASE)).toSorted();
 const sums = await Promise.all(

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -7,9 +8,15 @@ import { SteadyWriter } from '../../scripts/support/steady-writer.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../support/cluster.ts';
+import { installPackage } from '../support/installed-package.ts';
+import { readText } from '../tidy/repository.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const TIMEOUT_MS = 300_000;
+/** The minor versions that have a date in the changelog, the newest first. */
+const RELEASED = readText('CHANGELOG.md').match(/(?<=^## )\d+\.\d+\.0(?= – \d)/gmu) ?? [];
+/** The newest of them, and while this tree is released itself also the one before. */
+const PREDECESSORS = RELEASED.slice(0, /^## .*unreleased$/imu.test(readText('CHANGELOG.md')) ? 1 : 2);
 
 /** Has a feature level of its own, so an older node fails if anything new is used too early. */
 let next: Build;
@@ -87,6 +94,41 @@ test(
   },
   TIMEOUT_MS,
 );
+
+test('the package of each released version is kept', () => {
+  expect(RELEASED.filter((version) => !existsSync(packageOf(version)))).toEqual([]);
+});
+
+test.each(PREDECESSORS)(
+  'a cluster of the released package %s is upgraded to this version, and clients of both see no failed call',
+  async (version) => {
+    await using released = await installPackage(packageOf(version));
+    const dist = path.join(released.folder, 'node_modules/quorate/dist');
+    const old: { readonly connect: Connect } = await import(path.join(dist, 'client/index.js'));
+    await using cluster = await startCluster({ nodes: 3, main: path.join(dist, 'bin/quorate.js') });
+    await using oldClient = await old.connect(cluster.endpoints);
+    const newClient = await cluster.connect();
+    const clients = [oldClient, newClient];
+    // The writers use the same keys, so each gets a prefix.
+    const writers = clients.map(
+      (db, at) => new SteadyWriter({ put: (key, value) => db.put(`${at}/${key}`, value) }),
+    );
+    for (const node of cluster.nodes) {
+      await replace(cluster, node);
+      if (node.id === 'n2') await killLeader(cluster);
+    }
+    await Promise.all(writers.map((writer) => writer.stop()));
+    for (const [at, { failures, acknowledged }] of writers.entries()) {
+      expect(failures).toEqual([]);
+      expect(await newClient.count({ prefix: `${at}/` })).toBe(acknowledged.size);
+    }
+  },
+  TIMEOUT_MS,
+);
+
+function packageOf(version: string): string {
+  return path.join(import.meta.dirname, 'packages', `quorate-${version}.tgz`);
+}
 
 /** Does what an operator does for each node: stop it, start the other version, and wait until all nodes agree. */
 async function replace(cluster: Cluster, node: LocalNode, main?: string): Promise<void> {

@@ -19,9 +19,12 @@ export interface InstalledPackage extends AsyncDisposable {
   write(name: string, text: string): Promise<void>;
 }
 
-export async function installPackage(): Promise<InstalledPackage> {
+/** `released` is the path of a package to install instead of this tree. */
+export async function installPackage(released?: string): Promise<InstalledPackage> {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-package-'));
-  const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', folder], { cwd: ROOT });
+  const { stdout } = await run('npm', ['pack', released ?? '.', '--json', '--pack-destination', folder], {
+    cwd: ROOT,
+  });
   const { filename, files } = packed(stdout);
   await writeFile(
     path.join(folder, 'package.json'),
