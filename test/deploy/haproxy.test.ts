@@ -13,6 +13,9 @@ import { startCluster, type Cluster } from '../support/cluster.ts';
 import { readText, ROOT } from '../tidy/repository.ts';
 import { type Program, startProgram } from './support/program.ts';
 
+/** Not a guarantee, only a timeout: the test first compiles the next version. */
+const TIMEOUT_MS = 300_000;
+
 interface Proxy {
   readonly program: Program;
   /** HOST:PORT */
@@ -20,50 +23,54 @@ interface Proxy {
   readonly leader: string;
 }
 
-test('clients behind HAProxy see no failed call while each node is restarted, and then upgraded', async () => {
-  const next = await Build.withPatch(ROOT, path.join(ROOT, 'test/compatibility/next-version.patch'));
-  onTestFinished(() => next.dispose());
-  await using cluster = await startCluster({ tls: true });
-  const { program, any, leader } = await startProxy(cluster);
-  await using _ = program;
-  onTestFailed(() => {
-    process.stderr.write(program.said());
-  });
-  const tls = cluster.local.clientKeys ?? expect.unreachable('there is TLS');
-  const ca = await readFile(path.join(tls, 'ca.crt'));
-  const answers = async (url: string): Promise<true | undefined> =>
-    (await statusCode(url, ca)) === 200 ? true : undefined;
-  await waitFor('the proxy has found a node', async () => await answers(`https://${any}/readyz`));
-  await using direct = await connect(cluster.endpoints, { tls });
-  await using db = await connect(`quorates://${any}`, { tls, discover: false });
+test(
+  'clients behind HAProxy see no failed call while each node is restarted, and then upgraded',
+  async () => {
+    const next = await Build.withPatch(ROOT, path.join(ROOT, 'test/compatibility/next-version.patch'));
+    onTestFinished(() => next.dispose());
+    await using cluster = await startCluster({ tls: true });
+    const { program, any, leader } = await startProxy(cluster);
+    await using _ = program;
+    onTestFailed(() => {
+      process.stderr.write(program.said());
+    });
+    const tls = cluster.local.clientKeys ?? expect.unreachable('there is TLS');
+    const ca = await readFile(path.join(tls, 'ca.crt'));
+    const answers = async (url: string): Promise<true | undefined> =>
+      (await statusCode(url, ca)) === 200 ? true : undefined;
+    await waitFor('the proxy has found a node', async () => await answers(`https://${any}/readyz`));
+    await using direct = await connect(cluster.endpoints, { tls });
+    await using db = await connect(`quorates://${any}`, { tls, discover: false });
 
-  const failures: unknown[] = [];
-  let calls = 0;
-  const over = new AbortController();
-  const load = (async () => {
-    for (; !over.signal.aborted; calls += 1)
-      await db.put('count', String(calls)).catch((cause) => failures.push(cause));
-  })();
-  for (const main of [undefined, next.main]) {
-    for (const node of cluster.nodes) {
-      await node.stop();
-      node.use(main);
-      await node.start();
-      const before = calls;
-      await waitFor('more calls', () => (calls > before + 10 ? true : undefined));
+    const failures: unknown[] = [];
+    let calls = 0;
+    const over = new AbortController();
+    const load = (async () => {
+      for (; !over.signal.aborted; calls += 1)
+        await db.put('count', String(calls)).catch((cause) => failures.push(cause));
+    })();
+    for (const main of [undefined, next.main]) {
+      for (const node of cluster.nodes) {
+        await node.stop();
+        node.use(main);
+        await node.start();
+        const before = calls;
+        await waitFor('more calls', () => (calls > before + 10 ? true : undefined));
+      }
     }
-  }
-  over.abort();
-  await load;
-  expect(failures).toEqual([]);
-  expect((await direct.get('count'))?.text()).toBe(String(calls - 1));
+    over.abort();
+    await load;
+    expect(failures).toEqual([]);
+    expect((await direct.get('count'))?.text()).toBe(String(calls - 1));
 
-  // Only the leader answers this with 200. Requests take turns between the nodes that the proxy selects.
-  await waitFor('the leader alone behind its own port', async () => {
-    const codes = await Promise.all(cluster.nodes.map(() => statusCode(`https://${leader}/leader`, ca)));
-    return codes.every((code) => code === 200) ? true : undefined;
-  });
-});
+    // Only the leader answers this with 200. Requests take turns between the nodes that the proxy selects.
+    await waitFor('the leader alone behind its own port', async () => {
+      const codes = await Promise.all(cluster.nodes.map(() => statusCode(`https://${leader}/leader`, ca)));
+      return codes.every((code) => code === 200) ? true : undefined;
+    });
+  },
+  TIMEOUT_MS,
+);
 
 async function statusCode(url: string, ca: Buffer): Promise<number | undefined> {
   const [response] = await once(get(url, { ca }), 'response');
