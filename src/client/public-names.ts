@@ -9,7 +9,7 @@ export type { Barrier, Gate } from './coordination/barrier.ts';
 export type { Election, Leadership } from './coordination/election.ts';
 export type { Hold, HoldOptions } from './coordination/hold.ts';
 export type { Contender, LockStatus } from './coordination/lock-status.ts';
-export type { WaitOptions } from './coordination/patience.ts';
+export type { WaitOptions } from './coordination/wait-deadline.ts';
 export type { Job, Queue } from './coordination/queue.ts';
 export type { Semaphore } from './coordination/semaphore.ts';
 export type { FencedPrefixInfo, Fences, Verification } from './coordination/fences.ts';

@@ -1,7 +1,7 @@
 /** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
 import uPlot from 'uplot';
 import type { Span, Timeline } from './timeline-view.ts';
-import { count, milliseconds, roundUp } from './words.ts';
+import { count, milliseconds, roundUp } from './format.ts';
 
 const HEIGHT = 130;
 /** The uPlot sync key. Charts with the same key share their cursor. */

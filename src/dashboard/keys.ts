@@ -1,7 +1,7 @@
 /** Requests keys, reads the answer and displays it. Nothing here can write. */
 import { fieldsOf, listOf, numberOf, textOf } from './json.ts';
 import { el, type Tree } from './tree.ts';
-import { bytes, count } from './words.ts';
+import { bytes, count } from './format.ts';
 
 const KEYS_SHOWN = 50;
 const VALUE_CHARACTERS_SHOWN = 4_000;

@@ -1,8 +1,8 @@
 /** Asks every node once a second and displays the answers. */
 import { Charts } from './charts.ts';
 import { Cluster, type Member } from './cluster.ts';
-import { happeningsIn } from './happenings.ts';
-import { happeningsView } from './happenings-view.ts';
+import { happeningsIn } from './events.ts';
+import { happeningsView } from './events-view.ts';
 import { startKeysPanel } from './keys-panel.ts';
 import { NodeAccess } from './node-access.ts';
 import { readReport } from './node-report.ts';
@@ -10,7 +10,7 @@ import { linksView, nodesView } from './nodes-view.ts';
 import { paint } from './paint.ts';
 import { Past } from './past.ts';
 import { readPast } from './past-report.ts';
-import { reignsIn } from './reigns.ts';
+import { reignsIn } from './leader-periods.ts';
 import { leadersView, minutesShown, timelineOf } from './timeline-view.ts';
 import { judge, type Verdict } from './verdict.ts';
 import { troublesView, verdictView } from './verdict-view.ts';

@@ -1,7 +1,7 @@
 import type { Member } from './cluster.ts';
 import { isLinked, type NodeReport } from './node-report.ts';
 import { el, type Tree, type TreeElement } from './tree.ts';
-import { bytes, count, duration } from './words.ts';
+import { bytes, count, duration } from './format.ts';
 
 const COLUMNS = [
   'Node',

@@ -1,7 +1,7 @@
 /** Prepares the last minutes for display on one time axis: the leaders, the request rate and the latency. */
 import { loadIn } from './load.ts';
 import type { Past } from './past.ts';
-import type { Reign } from './reigns.ts';
+import type { Reign } from './leader-periods.ts';
 import { el, type Tree, type TreeElement } from './tree.ts';
 
 const STEPS = 150;

@@ -1,7 +1,7 @@
 import type { Member } from './cluster.ts';
 import { el, type Tree, type TreeElement } from './tree.ts';
 import type { Tone, Trouble, Verdict } from './verdict.ts';
-import { duration } from './words.ts';
+import { duration } from './format.ts';
 
 /** The symbol for each severity, so that severity is not shown by colour alone. */
 const SIGNS: Readonly<Record<Tone | 'note', string>> = { good: '✓', warn: '!', bad: '✕', note: 'i' };

@@ -1,7 +1,7 @@
 /** Summarises the cluster: whether it serves, how many more failures it survives, and what is wrong with which node. */
 import type { Member, Silence } from './cluster.ts';
 import { isLinked, type NodeReport } from './node-report.ts';
-import { bytes, duration, list, many } from './words.ts';
+import { bytes, duration, list, many } from './format.ts';
 
 /**
  * The severity of a state. `bad`: some clients are not served. `warn`: all clients are served, but the cluster

@@ -34,7 +34,7 @@ import { answerSessionQuery } from './sessions/session.ts';
 import type { StateMachine, TableUses } from './state-machine.ts';
 import { State } from './state/state.ts';
 import { answerTxn, TXN_PAGE } from './operations/txn.ts';
-import { allOf, type Steps } from './entry/unfinished.ts';
+import { allOf, type Steps } from './entry/unfinished-entry.ts';
 import type { ValueStatus } from './rows/value-blocks.ts';
 
 /** The default for `term` in `apply`. No real entry has term 0, so expiry operations then do nothing. */

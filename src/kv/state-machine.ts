@@ -20,7 +20,7 @@ import type {
   SessionResult,
 } from './contract/operation.ts';
 import type { PageLimits, Request } from './contract/request.ts';
-import type { Steps } from './entry/unfinished.ts';
+import type { Steps } from './entry/unfinished-entry.ts';
 import type { ValueStatus } from './rows/value-blocks.ts';
 
 /**

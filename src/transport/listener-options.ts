@@ -57,7 +57,7 @@ export interface PortTls {
 export interface ListenerLimits {
   /**
    * The limit for connections that have sent neither a request nor a first frame. Beyond it, one of them is closed
-   * (places.ts).
+   * (connection-limit.ts).
    */
   readonly silentMax: number;
   /** How long the headers of a request may take to arrive. The TLS handshake has the same timeout. */

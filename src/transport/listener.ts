@@ -22,15 +22,15 @@ import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from 
 import { goOnInHttp, isForWebSocket, whenAnswered } from './other-upgrade.ts';
 import { OpenCalls } from './open-calls.ts';
 import { OpenSockets } from './open-sockets.ts';
-import { Places } from './places.ts';
+import { ConnectionLimit } from './connection-limit.ts';
 import { rawRefusal, sendRefusal } from './refusals.ts';
 import { createSecureServer } from './secure-server.ts';
 import { socketLimits } from './socket-options.ts';
-import { tellUnfinished } from './unfinished.ts';
+import { tellUnfinished } from './partial-messages.ts';
 
 const CLOSE_BOUND_MS = 1_000;
 /**
- * How long a new connection is protected from being closed to make room for another (places.ts). It is enough for a TLS
+ * How long a new connection is protected from being closed to make room for another (connection-limit.ts). It is enough for a TLS
  * handshake while about a hundred others are in progress.
  */
 const SURE_MS = 1_000;
@@ -49,9 +49,9 @@ export class Listener {
   readonly #upgrader: WebSocketServer;
   readonly #webSockets: OpenSockets;
   /** Connections that have sent neither a request nor a first frame. */
-  readonly #silent: Places;
+  readonly #silent: ConnectionLimit;
   /** The HTTP connections that have sent a request, least recently used first. */
-  readonly #http: Places;
+  readonly #http: ConnectionLimit;
   /** Connections with a request whose response is not fully sent. */
   readonly #answering = new WeakMap<Duplex, ServerResponse>();
   /** Responses whose end the next request of their connection waits for. */
@@ -68,8 +68,8 @@ export class Listener {
     this.#limits = { ...LISTENER_LIMITS, ...options.limits };
     this.#clock = options.clock ?? systemClock;
     this.#webSockets = new OpenSockets(this.#clock, this.#limits, options.refuse);
-    this.#silent = new Places(this.#limits.silentMax, this.#clock, SURE_MS);
-    this.#http = new Places(options.connectionsMax, this.#clock, 0);
+    this.#silent = new ConnectionLimit(this.#limits.silentMax, this.#clock, SURE_MS);
+    this.#http = new ConnectionLimit(options.connectionsMax, this.#clock, 0);
     this.#calls = new OpenCalls(this.#clock, (request) => options.refuse?.(request, 'answer') ?? null);
     this.#upgrader = new WebSocketServer({
       ...socketLimits(options.frameBytesMax),
@@ -200,7 +200,7 @@ export class Listener {
     this.#place(socket, this.#silent);
   }
 
-  #place(socket: Socket, places: Places): void {
+  #place(socket: Socket, places: ConnectionLimit): void {
     const displaced = places.take(socket);
     if (displaced === null) return;
     this.#displaced += 1;

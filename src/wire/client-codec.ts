@@ -16,7 +16,7 @@ import type {
 import { CLIENT_FRAME_ELEMENTS_MAX } from './defaults.ts';
 import { kindOf } from './acknowledged-operation.ts';
 import { KIND } from './operation-kinds.ts';
-import { isRenewal } from './precedence.ts';
+import { isRenewal } from './write-priority.ts';
 import { packFrame, unpackFrame } from './frame.ts';
 import type { FrameLimits, Result } from './frame.ts';
 import { OpenFrame } from './open-frame.ts';

@@ -17,7 +17,7 @@
  *                    all three   the line of the fence as a key, and 8 bytes token, if flag 32 is set
  *                    compact     8 bytes revision
  *                    txn         see txn-codec.ts
- *                    others      see bare-codec.ts
+ *                    others      see lease-session-fence-codec.ts
  *
  * A key is 2 bytes length and its bytes, a value 4 bytes length and its bytes. Numbers are big-endian. Decoded keys and
  * values are views of the input.
@@ -33,7 +33,7 @@ import type {
   TxnOperation,
   WriteOperation,
 } from '../kv/contract/operation.ts';
-import { decodeBareOperation, writeBareOperation } from './bare-codec.ts';
+import { decodeBareOperation, writeBareOperation } from './lease-session-fence-codec.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { CONDITION_BYTES, CONDITIONS_MAX, decodeConditions, writeCondition } from './condition-codec.ts';

@@ -1,6 +1,6 @@
 /** The number of each kind of operation in the binary format. The numbers are stored in logs and must never change. */
 import type { Operation } from '../kv/contract/operation.ts';
-import type { BareOperation } from './bare-codec.ts';
+import type { BareOperation } from './lease-session-fence-codec.ts';
 
 export const KIND = {
   put: 1,

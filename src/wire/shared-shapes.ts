@@ -20,7 +20,7 @@ import { KEYS_IN_READ_MAX } from './defaults.ts';
 import { isErrorCode } from './errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';
 import { decodeOperation, encodeOperation } from './operation-codec.ts';
-import { caller, leaseInfo, ownedFence, quota, sessionInfo } from './owned-rows.ts';
+import { caller, leaseInfo, ownedFence, quota, sessionInfo } from './lease-session-fence-shapes.ts';
 import {
   bool,
   bytes,

@@ -2,8 +2,8 @@
 import type { IncomingMessage } from 'node:http';
 import * as v from 'valibot';
 import { QuorateError, formatEndpoint, parseEndpoints, tlsFailure } from '../../server/cli-exports.ts';
-import { askAt, refusalOf } from './reach.ts';
-import type { Reach } from './reach.ts';
+import { askAt, refusalOf } from './http-request.ts';
+import type { Reach } from './http-request.ts';
 
 /** The fields that this command reads from a node's status. A newer node may send more. */
 const statusSchema = v.looseObject({

@@ -9,8 +9,8 @@ import type { Io } from '../terminal/io.ts';
 import { readAll } from '../terminal/io.ts';
 import { FORMATS, Output } from '../terminal/output.ts';
 import type { OutputFormat } from '../terminal/output.ts';
-import { credentials } from '../cluster/reach.ts';
-import type { Reach } from '../cluster/reach.ts';
+import { credentials } from '../cluster/http-request.ts';
+import type { Reach } from '../cluster/http-request.ts';
 import type { KeySession } from './session.ts';
 
 export interface ClientFlags extends Partial<Reach> {

@@ -4,10 +4,10 @@
 import type { Finding } from './causes.ts';
 import { renewLine } from './commands.ts';
 import { duration } from './figures.ts';
-import type { Patient, Present } from './patient.ts';
+import type { ClusterFacts, Present } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
-export function certificates(patient: Patient): readonly Finding[] {
+export function certificates(patient: ClusterFacts): readonly Finding[] {
   const dated = patient.present.flatMap((node) => {
     const { certificateValidMs: validMs } = node.facts;
     return validMs === null ? [] : [{ ...node, validMs }];

@@ -1,14 +1,14 @@
 /**
  * Builds the commands that findings recommend. Unknown parts, such as the data directory, are capitalized placeholders.
  */
-import type { Patient } from './patient.ts';
+import type { ClusterFacts } from './cluster-facts.ts';
 
 export const DATA = 'DIR';
 /** The name of the cluster that `quorate demo` starts. */
 export const DEMO = 'demo';
 
 /** Returns the command that starts node `id` with the same flags as the other nodes. */
-export function startLine({ present, absent }: Patient, id: string): string {
+export function startLine({ present, absent }: ClusterFacts, id: string): string {
   const [first] = present;
   if (first === undefined) return `quorate start --id ${id} --data ${DATA}`;
   const { cluster, members, insecure } = first.facts;
@@ -31,7 +31,7 @@ export function onMachine(id: string, line: string): string {
 export const COMPACT_LINE = 'quorate compact';
 
 /** Returns a command that tests whether node `from` can reach the peer port of node `to`. */
-export function reachLine({ present }: Patient, from: string, to: string): string {
+export function reachLine({ present }: ClusterFacts, from: string, to: string): string {
   const member = present.flatMap(({ facts }) => facts.members).find(({ id }) => id === to);
   const { host = to, port = '7401' } =
     /^\[?(?<host>.*?)\]?:(?<port>\d+)$/u.exec(member?.peer ?? '')?.groups ?? {};
@@ -39,7 +39,7 @@ export function reachLine({ present }: Patient, from: string, to: string): strin
 }
 
 /** Returns the command that renews all certificates. Nodes load the new certificates without a restart. */
-export function renewLine({ present }: Patient): string {
+export function renewLine({ present }: ClusterFacts): string {
   const members = present[0]?.facts.members ?? [];
   const peers = members.map(({ id, peer }) => `${id}=${peer}`).join(',');
   return `quorate certs --output ${DATA} --peers ${peers}   # in the folder with ca.key; then copy ${DATA}/ID/* to each node`;

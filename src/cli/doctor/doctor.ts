@@ -5,15 +5,15 @@ import { paint } from '../terminal/failure.ts';
 import type { Output } from '../terminal/output.ts';
 import { CAUSES, type Finding, isAlarm, worstFirst } from './causes.ts';
 import { certificates } from './certificates.ts';
-import { accessRules, backups, exposure, machines, settings, versions } from './choices.ts';
+import { accessRules, backups, exposure, machines, settings, versions } from './configuration.ts';
 import { links } from './links.ts';
 import { clocks, memory, space, speed } from './machines.ts';
 import { joining, missing, quorum, unfit, wrongStates } from './members.ts';
-import { type Patient, patientOf } from './patient.ts';
+import { type ClusterFacts, patientOf } from './cluster-facts.ts';
 import { crowds, fences } from './tables.ts';
 import { threshold } from './thresholds.ts';
 
-const CHECKS: readonly ((patient: Patient) => readonly Finding[])[] = [
+const CHECKS: readonly ((patient: ClusterFacts) => readonly Finding[])[] = [
   quorum,
   missing,
   unfit,

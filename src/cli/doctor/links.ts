@@ -1,9 +1,9 @@
 /** Finds pairs of nodes that are not connected, from what both of them report. */
 import type { Finding } from './causes.ts';
 import { reachLine } from './commands.ts';
-import type { Patient, Present } from './patient.ts';
+import type { ClusterFacts, Present } from './cluster-facts.ts';
 
-export function links(patient: Patient): readonly Finding[] {
+export function links(patient: ClusterFacts): readonly Finding[] {
   // A node that is starting has not connected yet.
   const nodes = patient.present.filter(({ facts }) => facts.phase !== 'starting');
   return nodes.flatMap((one, place) =>
@@ -11,7 +11,7 @@ export function links(patient: Patient): readonly Finding[] {
   );
 }
 
-function between(patient: Patient, one: Present, other: Present): readonly Finding[] {
+function between(patient: ClusterFacts, one: Present, other: Present): readonly Finding[] {
   const there = isLinked(one, other.id);
   const back = isLinked(other, one.id);
   if (there && back) return [];

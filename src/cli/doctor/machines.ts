@@ -3,10 +3,10 @@ import { freeOf, isShort, sizeOf } from '../cluster/status-table.ts';
 import type { Finding } from './causes.ts';
 import { COMPACT_LINE, DATA, onMachine } from './commands.ts';
 import { duration } from './figures.ts';
-import type { Patient, Present } from './patient.ts';
+import type { ClusterFacts, Present } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
-export function speed({ present }: Patient): readonly Finding[] {
+export function speed({ present }: ClusterFacts): readonly Finding[] {
   const times = present.map((node) => syncMsOf(node)).toSorted((a, b) => a - b);
   const middleMs = times[Math.floor((times.length - 1) / 2)] ?? 0;
   return present.flatMap((node) => [...slowDisk(node, middleMs), ...slowLoop(node)]);
@@ -47,7 +47,7 @@ function lateMsOf({ facts: { recent } }: Present): number {
   return recent === null || recent.wakes.count < threshold('samplesMin') ? 0 : recent.wakes.medianMs;
 }
 
-export function space(patient: Patient): readonly Finding[] {
+export function space(patient: ClusterFacts): readonly Finding[] {
   const { present } = patient;
   const refuses = isRefusing(patient);
   const short = present.filter(({ facts }) => isShort(facts));
@@ -64,12 +64,12 @@ export function space(patient: Patient): readonly Finding[] {
   return [...shortage, ...filling(present.filter((node) => !short.includes(node))), ...damage(patient)];
 }
 
-function isRefusing({ present }: Patient): boolean {
+function isRefusing({ present }: ClusterFacts): boolean {
   return present.some(({ facts }) => facts.role === 'leader' && facts.refusesGrowth);
 }
 
 /** Finds nodes that are short of memory for keys. Keys are always kept in memory, so free disk space does not help. */
-export function memory(patient: Patient): readonly Finding[] {
+export function memory(patient: ClusterFacts): readonly Finding[] {
   const short = patient.present.filter(({ id, facts }) => facts.shortOfMemory.includes(id));
   const listed = short.map(({ id, facts }) => `${id} (${heapOf(facts)})`).join(', ');
   if (isRefusing(patient) && short.length > 0) {
@@ -98,7 +98,7 @@ function filling(nodes: readonly Present[]): readonly Finding[] {
   });
 }
 
-function damage({ present }: Patient): readonly Finding[] {
+function damage({ present }: ClusterFacts): readonly Finding[] {
   return present.flatMap(({ id, facts: { integrity } }): readonly Finding[] => {
     if (integrity.damaged.length === 0) return [];
     const what = `damaged on the disk of ${id}, and being replaced: ${integrity.damaged.join(', ')}. Check whether the disk is failing:`;
@@ -109,7 +109,7 @@ function damage({ present }: Patient): readonly Finding[] {
 }
 
 /** Finds nodes whose wall clock differs from the median of all nodes. This machine's clock may be wrong, too. */
-export function clocks({ present }: Patient): readonly Finding[] {
+export function clocks({ present }: ClusterFacts): readonly Finding[] {
   const told = present.flatMap(({ id, clock, facts }) => (clock === null ? [] : [{ id, ...clock, facts }]));
   const middle = told.toSorted((a, b) => a.aheadMs - b.aheadMs)[Math.floor(told.length / 2)];
   if (middle === undefined) return [];

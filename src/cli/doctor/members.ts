@@ -3,11 +3,11 @@ import { NO_ANSWER } from '../cluster/status.ts';
 import type { Finding } from './causes.ts';
 import { DATA, onMachine, reachLine, renewLine, startLine } from './commands.ts';
 import { duration } from './figures.ts';
-import type { Absent, Patient, Present } from './patient.ts';
-import { takesPart } from './patient.ts';
+import type { Absent, ClusterFacts, Present } from './cluster-facts.ts';
+import { takesPart } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
-export function quorum(patient: Patient): readonly Finding[] {
+export function quorum(patient: ClusterFacts): readonly Finding[] {
   const { present, absent, size, leader } = patient;
   const needed = Math.floor(size / 2) + 1;
   const lacking = [...present.filter((node) => !takesPart(node)), ...absent.filter((node) => !node.isLinked)];
@@ -37,16 +37,16 @@ export function quorum(patient: Patient): readonly Finding[] {
 }
 
 /** Returns the command of the finding about node `id`, or `quorate status` if there is no such finding. */
-function remedyFor(patient: Patient, id: string | undefined): string {
+function remedyFor(patient: ClusterFacts, id: string | undefined): string {
   const own = [...missing(patient), ...unfit(patient)].find(({ nodes }) => nodes[0] === id);
   return own?.command ?? 'quorate status';
 }
 
-export function missing(patient: Patient): readonly Finding[] {
+export function missing(patient: ClusterFacts): readonly Finding[] {
   return patient.absent.map((node) => absence(patient, node));
 }
 
-function absence(patient: Patient, { id, client, error, isLinked }: Absent): Finding {
+function absence(patient: ClusterFacts, { id, client, error, isLinked }: Absent): Finding {
   const nodes = [id];
   const at = client === '' ? '' : ` at ${client}`;
   if (error.includes('CERT_HAS_EXPIRED')) {
@@ -73,7 +73,7 @@ function absence(patient: Patient, { id, client, error, isLinked }: Absent): Fin
 }
 
 /** Reports each learner as a note, because an operator may be waiting for `quorate member add` to finish. */
-export function joining({ learners }: Patient): readonly Finding[] {
+export function joining({ learners }: ClusterFacts): readonly Finding[] {
   return learners.map(({ id, error }) => {
     const [why, command] =
       error === null
@@ -88,11 +88,11 @@ export function joining({ learners }: Patient): readonly Finding[] {
   });
 }
 
-export function unfit(patient: Patient): readonly Finding[] {
+export function unfit(patient: ClusterFacts): readonly Finding[] {
   return patient.present.flatMap((node) => [...unready(patient, node), ...behind(patient, node)]);
 }
 
-function unready(patient: Patient, { id, facts }: Present): readonly Finding[] {
+function unready(patient: ClusterFacts, { id, facts }: Present): readonly Finding[] {
   const { phase, waitingFor, uptimeMs } = facts;
   if (phase === 'recovering') {
     const what = `${id} is fetching its data from the others: ${waitingFor}`;
@@ -105,7 +105,7 @@ function unready(patient: Patient, { id, facts }: Present): readonly Finding[] {
   return [{ cause: 'node-starting', nodes: [id], what, command }];
 }
 
-function behind({ present }: Patient, { id, facts }: Present): readonly Finding[] {
+function behind({ present }: ClusterFacts, { id, facts }: Present): readonly Finding[] {
   if (facts.phase !== 'serving') return [];
   const committed = Math.max(...present.map((each) => each.facts.commitIndex));
   const lag = committed - facts.appliedIndex;
@@ -121,7 +121,7 @@ function behind({ present }: Patient, { id, facts }: Present): readonly Finding[
   ];
 }
 
-export function wrongStates({ present }: Patient): readonly Finding[] {
+export function wrongStates({ present }: ClusterFacts): readonly Finding[] {
   const undecided = present.flatMap(({ id, client, facts: { integrity } }): readonly Finding[] => {
     if (integrity.undecided === null) return [];
     const command = `quorate snapshot save ${id}.snapshot --endpoints ${client}   # and of each other node, before you decide`;

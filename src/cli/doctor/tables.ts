@@ -1,7 +1,7 @@
 /** Finds problems with sessions, leases and fences, whose limited tables all callers share. */
 import { cellOf, shellWord } from '../terminal/bytes-text.ts';
 import type { Finding } from './causes.ts';
-import type { Facts, Patient } from './patient.ts';
+import type { Facts, ClusterFacts } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
 type Tables = NonNullable<Facts['tables']>;
@@ -16,12 +16,12 @@ const TABLES = [
  * Returns the table usage from the node that has applied most entries. The tables are replicated, so one node is
  * enough.
  */
-function tablesOf({ present }: Patient): Tables | null {
+function tablesOf({ present }: ClusterFacts): Tables | null {
   const [newest] = present.toSorted((a, b) => b.facts.appliedIndex - a.facts.appliedIndex);
   return newest?.facts.tables ?? null;
 }
 
-export function crowds(patient: Patient): readonly Finding[] {
+export function crowds(patient: ClusterFacts): readonly Finding[] {
   const tables = tablesOf(patient);
   if (tables === null) return [];
   return TABLES.flatMap(({ table, rows, list, end, as }): readonly Finding[] => {
@@ -40,7 +40,7 @@ export function crowds(patient: Patient): readonly Finding[] {
   });
 }
 
-export function fences(patient: Patient): readonly Finding[] {
+export function fences(patient: ClusterFacts): readonly Finding[] {
   const fencedOff = tablesOf(patient)?.fencedOff ?? null;
   if (fencedOff === null || fencedOff.msAgo >= threshold('fencedMs')) return [];
   const [prefix, caller] = [fencedOff.prefix, fencedOff.caller].map((each) => cellOf(Buffer.from(each)));

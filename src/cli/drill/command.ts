@@ -3,7 +3,7 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { callFlag, duration, oneOf } from '../command/flags.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reach } from '../cluster/http-request.ts';
 import { FAULT_MS, FAULTS, type FaultName } from '../../server/contract/faults.ts';
 import type { RunWithSession } from '../command/session.ts';
 
@@ -41,7 +41,7 @@ export function addDrill(
       if (fault === undefined)
         throw new QuorateError('INVALID_ARGUMENT', `which one: ${FAULTS.join(' or ')}?`);
       await run(command, async (session) => {
-        const { drill: conduct } = await import('./conduct.ts');
+        const { drill: conduct } = await import('./run-drill.ts');
         const order = { fault, forMs: flags.for ?? FAULT_MS.usual };
         await conduct(session, reachOf(command), order, flags.dryRun === true);
       });

@@ -1,7 +1,7 @@
 /** Clients that write and read at a constant rate during a drill, and record every answer. */
 import type { Db } from '../../client/index.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
-import type { Call } from './felt.ts';
+import type { Call } from './client-impact.ts';
 
 /**
  * The probe starts one write and one read at this interval, which is also the resolution of the measurement. The load

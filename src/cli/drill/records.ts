@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import type { Db } from '../../client/index.ts';
 import { DRILLS_PREFIX } from '../../server/cli-exports.ts';
-import { sumOf } from './felt.ts';
+import { sumOf } from './client-impact.ts';
 
 const feltSchema = v.object({
   answered: v.number(),

@@ -2,7 +2,7 @@
 import { paint } from '../terminal/failure.ts';
 import type { Output, Shown } from '../terminal/output.ts';
 import { cellOf, jsonText } from '../terminal/bytes-text.ts';
-import type { Order } from './order.ts';
+import type { Order } from './fault-request.ts';
 import { reliability } from './failovers.ts';
 import type { FailoverRecord, Reliability } from './failovers.ts';
 import { failedIn, summed } from './records.ts';

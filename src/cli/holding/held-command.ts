@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { familyFor } from './family.ts';
-import type { Family } from './family.ts';
-import { LastWill } from './last-will.ts';
+import { familyFor } from './process-group.ts';
+import type { ProcessGroup } from './process-group.ts';
+import { Watchdog } from './watchdog.ts';
 
 /**
  * Grace period before SIGKILL. It starts when the lock is lost, or when a command that was told to end has exited and
@@ -40,9 +40,9 @@ export async function startCommand(
 
 export class HeldCommand implements Disposable {
   readonly #child: ChildProcess;
-  readonly #family: Family;
+  readonly #family: ProcessGroup;
   readonly #exited: Promise<void>;
-  #will: LastWill | null = null;
+  #will: Watchdog | null = null;
   #isToldToEnd = false;
   #killing: NodeJS.Timeout | undefined;
   /**
@@ -50,7 +50,7 @@ export class HeldCommand implements Disposable {
    */
   readonly #killNow = (): void => this.#family.signal(this.#child, 'SIGKILL');
 
-  constructor(child: ChildProcess, family: Family) {
+  constructor(child: ChildProcess, family: ProcessGroup) {
     this.#child = child;
     this.#family = family;
     this.#exited = new Promise((resolve) => {
@@ -63,7 +63,7 @@ export class HeldCommand implements Disposable {
 
   makeWill(): void {
     const { pid } = this.#child;
-    if (pid !== undefined) this.#will = new LastWill(this.#family.target(pid));
+    if (pid !== undefined) this.#will = new Watchdog(this.#family.target(pid));
   }
 
   /** Sends a signal to the command only, not to the processes that it started. */

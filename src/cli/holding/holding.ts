@@ -15,8 +15,8 @@ import type { HeldCommand } from './held-command.ts';
 import { Signals } from './signals.ts';
 import { WaitingNotice } from './waiting.ts';
 import type { Io } from '../terminal/io.ts';
-import { credentials } from '../cluster/reach.ts';
-import type { Reach } from '../cluster/reach.ts';
+import { credentials } from '../cluster/http-request.ts';
+import type { Reach } from '../cluster/http-request.ts';
 
 interface Flags extends Partial<Reach> {
   readonly ttl?: number;

@@ -7,7 +7,7 @@ import type { Writable } from 'node:stream';
 import { refusesWrites } from '../cluster/health.ts';
 import { askCluster } from '../cluster/status.ts';
 import { toQuorateError } from '../terminal/failure.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reach } from '../cluster/http-request.ts';
 
 /** Interval between checks of the cluster. It is longer than a failover, so that most failovers print no notice. */
 const LOOK_EVERY_MS = 3_000;

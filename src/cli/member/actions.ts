@@ -5,7 +5,7 @@ import { formatEndpoint, isSecure, parseEndpoints, QuorateError } from '../../se
 import { askCluster, bodyOf, membersIn } from '../cluster/status.ts';
 import type { ClusterReport, Member } from '../cluster/status.ts';
 import type { Output } from '../terminal/output.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reach } from '../cluster/http-request.ts';
 import { leaderOf } from '../transfer/transfer.ts';
 
 /** Longest wait for one node's status. It is short because a running node answers at once. */

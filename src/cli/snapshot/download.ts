@@ -2,8 +2,8 @@
 import type { FileHandle } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { askAt, refusalOf } from '../cluster/reach.ts';
-import type { Reach } from '../cluster/reach.ts';
+import { askAt, refusalOf } from '../cluster/http-request.ts';
+import type { Reach } from '../cluster/http-request.ts';
 import { writeAll } from './new-file.ts';
 
 /**

@@ -3,7 +3,7 @@ import { QuorateError } from '../../server/cli-exports.ts';
 import { askCluster } from '../cluster/status.ts';
 import type { ClusterReport } from '../cluster/status.ts';
 import type { Output } from '../terminal/output.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reach } from '../cluster/http-request.ts';
 import { download } from './download.ts';
 import { create, saveAs } from './new-file.ts';
 

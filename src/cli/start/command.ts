@@ -35,7 +35,10 @@ export function addStart(parent: Command, io: Io, ends: (code: ExitCode) => void
     .addHelpText('after', START_HELP)
     .action(async (flags: Readonly<Record<string, unknown>>) => {
       const { dieWithParent = false, config: _config, ...settingFlags } = flags;
-      const [{ start }, { lineOf }] = await Promise.all([import('./start.ts'), import('./way-back.ts')]);
+      const [{ start }, { lineOf }] = await Promise.all([
+        import('./start.ts'),
+        import('./recovery-hints.ts'),
+      ]);
       const input = await settingsInput(command, io, settingFlags);
       ends(
         await start(input, io, {

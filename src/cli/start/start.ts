@@ -15,7 +15,7 @@ import type { Io } from '../terminal/io.ts';
 import { machineMemoryBytes } from './machine-memory.ts';
 import { Stopping } from '../terminal/stopping.ts';
 import { tuneV8 } from './v8-tuning.ts';
-import { withWayBack } from './way-back.ts';
+import { withWayBack } from './recovery-hints.ts';
 
 const MIB = 1_024 * 1_024;
 

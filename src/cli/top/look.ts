@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { askCluster, bodyOf, stateOf, votersIn } from '../cluster/status.ts';
 import type { ClusterReport, NodeReport } from '../cluster/status.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reach } from '../cluster/http-request.ts';
 import { type Counters, countersIn, type Rates, ratesBetween } from './counters.ts';
 
 export interface Look {

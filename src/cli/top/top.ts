@@ -2,14 +2,14 @@
 import { setTimeout } from 'node:timers/promises';
 import { jsonText } from '../terminal/bytes-text.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reach } from '../cluster/http-request.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import { toQuorateError } from '../terminal/failure.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 import { Stopping } from '../terminal/stopping.ts';
 import { frameOf } from './frame.ts';
-import { Keys } from './keys.ts';
+import { Keys } from './keyboard.ts';
 import { type Figures, figuresOf, type Look, lookAt } from './look.ts';
 import { Screen } from './screen.ts';
 

@@ -5,7 +5,7 @@ import { refusesWrites, unhealthy } from '../cluster/health.ts';
 import { bodyOf } from '../cluster/status.ts';
 import type { ClusterReport } from '../cluster/status.ts';
 import type { Output } from '../terminal/output.ts';
-import type { Reach } from '../cluster/reach.ts';
+import type { Reach } from '../cluster/http-request.ts';
 
 const answerSchema = v.looseObject({ leader: v.string(), term: v.number(), leaderlessMs: v.number() });
 

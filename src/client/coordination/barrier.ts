@@ -2,7 +2,7 @@ import { TXN_OPERATIONS_MAX } from '../../wire/txn-check.ts';
 import { type CallLimits, checkNames, wholeNumber } from '../arguments/checked-options.ts';
 import { type Attempt, attempted, Hold, type HoldOptions, type Tools } from './hold.ts';
 import { lineText, ticketText } from './line.ts';
-import { Patience, type WaitOptions } from './patience.ts';
+import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
 /**
  * A gate that is closed while any program holds it: `await using closed = await gate.hold()` in one program, `await
@@ -32,7 +32,7 @@ export class Gate {
   async wait(options: WaitOptions = {}): Promise<void> {
     checkNames('call', options);
     const { store, calls } = this.#tools;
-    const patience = new Patience(calls, this.#line, options);
+    const patience = new WaitDeadline(calls, this.#line, options);
     for (;;) {
       const look = { do: [{ scan: { prefix: this.#line }, limit: 1, keysOnly: true }] } as const;
       const { revision, results } = await patience.insist((limits) => store.txn(look, limits));

@@ -7,7 +7,7 @@ import type { Lease } from '../leases/lease.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { Value } from '../arguments/values.ts';
 import type { Guards } from './guards.ts';
-import { Patience, type WaitOptions } from './patience.ts';
+import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
 /** The client components that locks, elections, semaphores, barriers and queues share. */
 export interface Tools {
@@ -94,7 +94,7 @@ export class Hold implements AsyncDisposable {
 /** One attempt to become a holder: its lease, its deadline and abort signal, and the text that names the program. */
 export interface Attempt {
   readonly lease: Lease;
-  readonly patience: Patience;
+  readonly patience: WaitDeadline;
   readonly who: string;
 }
 
@@ -111,7 +111,7 @@ export async function attempted<T>(
 ): Promise<T> {
   checkNames('hold', options);
   if (typeof (options.who ?? '') !== 'string') throw new QuorateError('INVALID_ARGUMENT', 'who is a string');
-  const patience = new Patience(calls, line, options);
+  const patience = new WaitDeadline(calls, line, options);
   for (;;) {
     const lease = await leases.keep({ ttlMs: options.ttlMs ?? TTL_MS, ...patience.limits() });
     try {

@@ -1,7 +1,7 @@
 import type { AnyQuery, Bytes, Revision, WantedLevel } from '../../wire/client-protocol.ts';
 import { nameOfOperation } from '../../wire/acknowledged-operation.ts';
 import { encodeOperation } from '../../wire/operation-codec.ts';
-import { isDeferrable, keepsAlive } from '../../wire/precedence.ts';
+import { isDeferrable, keepsAlive } from '../../wire/write-priority.ts';
 import { isLinearizable } from '../../wire/read-level.ts';
 
 /** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */

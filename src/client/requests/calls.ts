@@ -28,7 +28,7 @@ export class Calls {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Sends a write that can be refused under overload (wire/precedence.ts). `make` is not called if it is refused. */
+  /** Sends a write that can be refused under overload (wire/write-priority.ts). `make` is not called if it is refused. */
   writeDeferrable(options: CallOptions, make: () => Operation): Promise<Answer> {
     return this.#begun(options, (limits) => this.driver.refusal(limits) ?? this.#write(make(), limits));
   }

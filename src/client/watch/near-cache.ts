@@ -9,7 +9,7 @@ import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { View } from '../arguments/view.ts';
-import { Bell } from './bell.ts';
+import { Condition } from './condition.ts';
 import { Freshness } from './freshness.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
@@ -38,7 +38,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #range: Range;
   readonly #bounds: KeyRange;
   readonly #confirmMs: number;
-  readonly #bell = new Bell();
+  readonly #bell = new Condition();
   readonly #freshness: Freshness;
   #entries: Map<string, Entry<Out>> | null = null;
   /** A new copy that is not complete yet. */

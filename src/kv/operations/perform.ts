@@ -29,7 +29,7 @@ import { answeredBefore, isSessionOperation, performSessionOperation } from '../
 import type { State } from '../state/state.ts';
 import { numbered } from './ticket.ts';
 import { performTxn } from './txn.ts';
-import type { Steps } from '../entry/unfinished.ts';
+import type { Steps } from '../entry/unfinished-entry.ts';
 
 /**
  * Reading this many bytes of values from disk counts as one step. So a server turn of about 2,000 steps copies at most

@@ -27,7 +27,7 @@ import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
 import type { State } from '../state/state.ts';
 import { numbered } from './ticket.ts';
-import type { Steps } from '../entry/unfinished.ts';
+import type { Steps } from '../entry/unfinished-entry.ts';
 
 /**
  * Page limits for scans in a transaction. They are fixed, because a replicated result must not depend on a node's

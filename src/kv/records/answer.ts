@@ -13,7 +13,7 @@ import type {
 } from '../contract/operation.ts';
 import { answerPast, type Past } from './past.ts';
 import type { PageLimits } from '../contract/request.ts';
-import type { Steps } from '../entry/unfinished.ts';
+import type { Steps } from '../entry/unfinished-entry.ts';
 
 /** Answers a get or a scan. Transactions use it for their steps. */
 export function answerRead(

@@ -14,7 +14,7 @@ import type { History } from '../history/history.ts';
 import { textBytes } from '../tables/key-text.ts';
 import type { KvRecord, Revision } from '../contract/operation.ts';
 import type { RecordTable } from './record-table.ts';
-import type { Unfinished } from '../entry/unfinished.ts';
+import type { Unfinished } from '../entry/unfinished-entry.ts';
 
 /** The place of a change in the order of all changes. Only valid on this node. */
 export type ChangePlace = EventNumber;

@@ -17,7 +17,7 @@ import type {
 } from '../contract/operation.ts';
 import type { RecordTable } from './record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
-import type { Steps } from '../entry/unfinished.ts';
+import type { Steps } from '../entry/unfinished-entry.ts';
 import type { ValueWanted } from '../rows/value-blocks.ts';
 
 /** A scan examines up to this many keys per record of the page limit, as many may be absent at the revision read. */

@@ -20,7 +20,7 @@ import { EmptiedMaps } from '../tables/emptied-maps.ts';
 import { NO_LEASE } from '../contract/lease-operation.ts';
 import type { KvRecord, Reply } from '../contract/operation.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
-import { PassingMap } from '../tables/passing-map.ts';
+import { SequenceMap } from '../tables/sequence-map.ts';
 import { ReplyBytes } from '../digest/reply-bytes.ts';
 import { type ReplyFields, SessionDigest, type SessionMember } from './session-digest.ts';
 import type { SetDigest } from '../digest/set-digest.ts';
@@ -58,7 +58,7 @@ export interface Session {
   readonly owner: Readonly<Share>;
   /** Total size of the session's stored replies, in bytes. */
   readonly bytes: number;
-  readonly answered: Pick<PassingMap<Answered>, 'get' | 'size'>;
+  readonly answered: Pick<SequenceMap<Answered>, 'get' | 'size'>;
 }
 
 interface NewSession extends Pick<Session, 'id' | 'number' | 'ttlMs' | 'deadlineMs'> {
@@ -75,7 +75,7 @@ interface Row extends Session, SessionMember, Capturable {
   acknowledgedThrough: number;
   readonly owner: Share;
   bytes: number;
-  readonly answered: PassingMap<ReplyFields>;
+  readonly answered: SequenceMap<ReplyFields>;
 }
 
 /** Approximate memory overhead of one stored reply, in bytes, in addition to its encoded size. */
@@ -143,7 +143,7 @@ export class SessionTable {
       acknowledgedThrough: 0,
       owner: this.shares.add(caller),
       bytes: 0,
-      answered: new PassingMap(this.#emptied),
+      answered: new SequenceMap(this.#emptied),
       capture: this.captured.capture,
       hash: null,
       isOpen: false,

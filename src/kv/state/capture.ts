@@ -8,7 +8,7 @@ import type { Revision } from '../contract/operation.ts';
 import { STEP_COST } from '../tables/row-page.ts';
 import type { ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
 import type { State, Tables } from './state.ts';
-import type { Unfinished } from '../entry/unfinished.ts';
+import type { Unfinished } from '../entry/unfinished-entry.ts';
 
 export interface StateCapture {
   readonly appliedIndex: number;

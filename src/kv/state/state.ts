@@ -14,7 +14,7 @@ import { RevisionTimes } from '../history/revision-times.ts';
 import { SESSION_LIMITS, type SessionLimits, SessionTable } from '../sessions/session-table.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { hashScalars } from '../digest/state-hash.ts';
-import { Unfinished } from '../entry/unfinished.ts';
+import { Unfinished } from '../entry/unfinished-entry.ts';
 import { ValueBlocks, type ValueWanted } from '../rows/value-blocks.ts';
 
 export interface Tables {

@@ -20,7 +20,7 @@ import { DASHBOARD_PATHS } from '../http/dashboard-files.ts';
 import { HttpTarget } from '../http/target.ts';
 import type { Audit } from '../contract/audit.ts';
 import type { Logger } from '../contract/logger.ts';
-import { EndingCertificates } from './ending.ts';
+import { EndingCertificates } from './expiry-warnings.ts';
 import { FollowedFile, RegularLooks } from './followed-files.ts';
 import { checkedKeys, type KeyTexts, type NodeKeys, readKeyTexts } from './key-files.ts';
 import { Proxies } from './proxies.ts';

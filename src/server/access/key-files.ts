@@ -7,7 +7,7 @@ import path from 'node:path';
 import { type Keys, nodeNamed } from '../../transport/index.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { readOwnFile } from './own-file.ts';
+import { readOwnFile } from './protected-file.ts';
 import { parseRevoked } from './revoked.ts';
 import { chainOf, endOf, Trust } from './trust.ts';
 
@@ -29,7 +29,7 @@ export interface NodeKeys extends KeyTexts {
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 /**
  * The hint in errors about TLS files. `quorate start` replaces it with the exact `quorate certs` command for its node
- * (cli/start/way-back.ts).
+ * (cli/start/recovery-hints.ts).
  */
 export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
 

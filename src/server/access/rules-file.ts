@@ -4,7 +4,7 @@ import { AccessRules } from '../authorization/access-rules.ts';
 import type { RulesSource } from '../contract/host.ts';
 import type { Logger } from '../contract/logger.ts';
 import { FollowedFile, RegularLooks } from './followed-files.ts';
-import { readOwnFile } from './own-file.ts';
+import { readOwnFile } from './protected-file.ts';
 
 export class RulesFile implements RulesSource {
   readonly #path: string;

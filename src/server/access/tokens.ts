@@ -6,7 +6,7 @@ import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { QuorateError } from '../../wire/errors.ts';
 import { TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
-import { readOwnFile } from './own-file.ts';
+import { readOwnFile } from './protected-file.ts';
 
 const TOKEN_BYTES = 32;
 const LINE = /^([\w.-]+) sha256:([0-9a-f]{64})$/u;

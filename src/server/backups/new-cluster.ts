@@ -20,7 +20,7 @@ import type { Genesis } from '../../wire/peer-protocol.ts';
 import { genesisMembership } from '../contract/genesis-members.ts';
 import { chunksOf, StateFromChunks } from '../snapshots/chunks.ts';
 import { besideOffline } from '../inspection/offline-state.ts';
-import { NewPlace } from './new-place.ts';
+import { NewPlace } from './staging-folder.ts';
 import { openBackup } from './read-backup.ts';
 import type { StateOptions } from '../snapshots/chunks.ts';
 

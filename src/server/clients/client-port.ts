@@ -17,7 +17,7 @@ import { groupByBytes } from '../contract/group-by-bytes.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { ConnectionId, LoopEvent } from '../contract/loop-io.ts';
 import { messageBytes } from '../contract/message-bytes.ts';
-import { ReturnTimes } from './return-times.ts';
+import { ReconnectDelays } from './reconnect-delays.ts';
 import type { NodeLimits } from '../config/settings.ts';
 
 /** If a socket's send buffer holds more bytes than this, the node stops reading from that client. */
@@ -71,7 +71,7 @@ export class ClientPort {
   #answered = new Set<ConnectionId>();
   readonly #told = new Set<ConnectionId>();
   readonly #intake: FrameIntake;
-  readonly #returns = new ReturnTimes();
+  readonly #returns = new ReconnectDelays();
   readonly #memory: ClientMemory;
   #invalidFrames = 0;
   /** Cancels the next round of low-priority messages. */

@@ -11,7 +11,7 @@ import { nameOf } from '../../wire/member-id.ts';
 import { FIRST_LEVEL } from '../../wire/versions.ts';
 import { MEMBERS_MAX, name as nameKind } from '../config/kinds.ts';
 import type { SupportedLevels } from './supported-levels.ts';
-import { isReachable } from './whereabouts.ts';
+import { isReachable } from './moved-members.ts';
 
 export interface MemberWish {
   readonly type: 'add' | 'remove';

@@ -36,7 +36,7 @@ import {
   type Situation,
 } from './changes.ts';
 import type { SupportedLevels } from './supported-levels.ts';
-import { Whereabouts } from './whereabouts.ts';
+import { MovedMembers } from './moved-members.ts';
 
 /** The longest address that the log can store (membership-codec.ts). */
 const ADDRESS_BYTES_MAX = 255;
@@ -81,7 +81,7 @@ export class ClusterMembers {
    * of the genesis record applies.
    */
   #told: MembershipAt | null;
-  readonly #whereabouts = new Whereabouts();
+  readonly #whereabouts = new MovedMembers();
 
   constructor(settings: NodeSettings, directory: Directory, effects: MembersEffects) {
     this.#settings = settings;

@@ -5,7 +5,7 @@
  *   there was no leader for long       the members may have changed: the others may no longer connect to this node,
  *                                      or this node was replaced or removed
  *   a member has not connected here    this node may have moved, and the others still use its old address
- *                                      (whereabouts.ts)
+ *                                      (moved-members.ts)
  */
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { Millis } from '../../raft/contract/types.ts';

@@ -5,10 +5,10 @@
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 import type { AnyQuery, Bytes } from '../../kv/contract/operation.ts';
 import { EmptiedMaps } from '../../kv/tables/emptied-maps.ts';
-import { PassingMap } from '../../kv/tables/passing-map.ts';
+import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientMessage, RequestId, WantedLevel } from '../../wire/client-protocol.ts';
-import { isRenewal } from '../../wire/precedence.ts';
+import { isRenewal } from '../../wire/write-priority.ts';
 import type { ConnectionId } from './loop-io.ts';
 import { queryBytes } from './query-bytes.ts';
 
@@ -109,7 +109,7 @@ interface Load {
 export class RequestTable {
   /** The time of the last event or turn. */
   now: Millis = 0;
-  readonly #open = new Map<ConnectionId, PassingMap<ClientRequest>>();
+  readonly #open = new Map<ConnectionId, SequenceMap<ClientRequest>>();
   readonly #emptied = new EmptiedMaps();
   #bytes = 0;
   readonly #weights: CallerWeights | undefined;
@@ -151,7 +151,7 @@ export class RequestTable {
   }
 
   openConnection(connection: ConnectionId): void {
-    this.#open.set(connection, new PassingMap(this.#emptied));
+    this.#open.set(connection, new SequenceMap(this.#emptied));
   }
 
   inFlight(connection: ConnectionId): number {

@@ -12,7 +12,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage, fromFailure } from '../../wire/failures.ts';
 import { encodeOperation } from '../../wire/operation-codec.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { drillRefusal } from './guard-rails.ts';
+import { drillRefusal } from './preconditions.ts';
 import { DRILLS_PREFIX } from '../../wire/node-records.ts';
 import { ALL_DRILLS, recordDrill } from './records.ts';
 import type { DrillFacts } from './records.ts';

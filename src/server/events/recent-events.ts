@@ -10,7 +10,7 @@ import type { Logger } from '../contract/logger.ts';
 import { BUCKETS_MS } from '../metrics/histogram.ts';
 import type { RunningCore } from '../contract/core.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import { MemberPages } from './member-pages.ts';
+import { DashboardOrigins } from './dashboard-origins.ts';
 import { NodeEvents, type NodeEvent } from './node-events.ts';
 import { RequestLoad, type LoadSample } from './request-load.ts';
 
@@ -31,14 +31,14 @@ export class RecentEvents {
   readonly log: Logger;
   readonly links = new LinkReports();
   readonly leaders = new LeaderReports();
-  readonly pages: MemberPages;
+  readonly pages: DashboardOrigins;
   readonly #events = new NodeEvents();
   readonly #load = new RequestLoad();
   readonly #clock: HostClock;
   readonly #startedAt: Millis;
 
   constructor(log: Logger, clock: HostClock, { tls }: Pick<NodeSettings, 'tls'>) {
-    this.pages = new MemberPages((tls ?? null) !== null);
+    this.pages = new DashboardOrigins((tls ?? null) !== null);
     this.#clock = clock;
     this.#startedAt = clock.now();
     this.log = this.#events.overhear(log, () => this.#uptimeMs);

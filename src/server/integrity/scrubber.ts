@@ -7,7 +7,7 @@
  *
  * If the damaged entry is not applied yet, no snapshot can replace it, and the next pass, which follows soon, finds it
  * again. If the node restarts before the log is replaced, it finds the log incomplete and replaces all of its data
- * (core-life.ts).
+ * (core-lifecycle.ts).
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { CheckPlace, LogStore, SnapshotManifest, SnapshotStore } from '../../storage/index.ts';

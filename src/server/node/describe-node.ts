@@ -18,7 +18,7 @@ import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
 import { Meters } from '../metrics/meters.ts';
 import type { HeapStatus } from '../space/heap-watch.ts';
 import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-status.ts';
-import type { CoreLife } from './core-life.ts';
+import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';
 
 /** The objects from which the status is made. `life` is null while the node has not joined. */
@@ -27,7 +27,7 @@ export interface StatusSources {
   readonly phase: NodeStatus['phase'];
   readonly waitingFor: string;
   readonly identity: Identity | null;
-  readonly life: Pick<CoreLife, 'core' | 'comparison'> | null;
+  readonly life: Pick<CoreLifecycle, 'core' | 'comparison'> | null;
   /** null until the data directory is open. */
   readonly peers: Pick<Peers, 'linked' | 'members' | 'settingsDiffer'> | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;

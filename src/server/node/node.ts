@@ -32,7 +32,7 @@ import { FailoverRecords } from '../leader/failover-records.ts';
 import { DiskWatch } from '../space/disk-watch.ts';
 import { HeapWatch } from '../space/heap-watch.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
-import { CoreLife } from './core-life.ts';
+import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, serves, type Start, startNow } from './describe-node.ts';
 import { EtcdPort, isForGateway } from './etcd-port.ts';
 
@@ -60,7 +60,7 @@ export class RunningNode {
   #starting: Promise<void> = Promise.resolve();
   #directory: NodeDirectory | null = null;
   #peers: Peers | null = null;
-  #life: CoreLife | null = null;
+  #life: CoreLifecycle | null = null;
   #closing: Promise<void> | null = null;
 
   constructor(settings: NodeSettings, log: Logger, host: NodeHost) {
@@ -145,7 +145,7 @@ export class RunningNode {
   }
 
   /** The running consensus core, which exposes more details than `status`; null while no core serves. */
-  get core(): CoreLife['core'] {
+  get core(): CoreLifecycle['core'] {
     return this.#life?.core ?? null;
   }
 
@@ -288,7 +288,7 @@ export class RunningNode {
 
   #founded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
     if (this.#closing !== null) return;
-    this.#life = new CoreLife({
+    this.#life = new CoreLifecycle({
       settings: this.#settings,
       genesis,
       directory,

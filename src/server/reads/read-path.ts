@@ -10,7 +10,7 @@
  * `bounded` reads use the same requests as a proof of age (bounded-reads.ts). `local` reads are answered from the
  * current state.
  */
-import { PassingMap } from '../../kv/tables/passing-map.ts';
+import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Settled } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId, Millis, Ref } from '../../raft/contract/types.ts';
@@ -70,7 +70,7 @@ export class ReadPath {
    * growing on a node that is far behind and applies nothing.
    */
   #lookThroughAt = LOOK_THROUGH_MIN;
-  readonly #asked = new PassingMap<Asker>();
+  readonly #asked = new SequenceMap<Asker>();
   #nextRef: Ref = 1;
   #nextBatch: number;
   #notBefore: Millis = 0;

@@ -22,15 +22,15 @@ import type { LeaderView } from '../contract/leader-view.ts';
 import type { ConnectionId, LoopPorts } from '../contract/loop-io.ts';
 import type { Sender } from '../contract/requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { Refusal } from '../reads/query-limits.ts';
+import type { Refusal } from '../reads/request-checks.ts';
 import { TurnBytes } from '../reads/turn-bytes.ts';
 import { type BatchPart, type Reading, SharedParts } from './batches.ts';
 import * as costs from './costs.ts';
 import { isOneKey } from './range-index.ts';
 import { compacted, refusalOf, type WatchMessage } from './refusals.ts';
 import { readFrom, Topics } from './topics.ts';
-import { Silences } from './silences.ts';
-import { Untold } from './untold.ts';
+import { ProgressTimers } from './progress-timers.ts';
+import { UnsentChanges } from './unsent-changes.ts';
 import type { Watch } from './watch.ts';
 import { rangeBytesOf, WatchMemory } from './watch-memory.ts';
 import { byConnection, WatchTable } from './watch-table.ts';
@@ -79,12 +79,12 @@ export class Watches {
   /** Closed connections whose watches are not all removed yet. They are also in `#slow`, so that they get no events. */
   readonly #closed = new Set<ConnectionId>();
   #removedInTurn = 0;
-  readonly #untold: Untold;
+  readonly #untold: UnsentChanges;
   /** The paused work of sending new changes to up-to-date watches, resumed in the next turn; null if there is none. */
   #telling: Generator<number, void> | null = null;
   /** The time of this turn. */
   #now: Millis = 0;
-  readonly #silences = new Silences();
+  readonly #silences = new ProgressTimers();
   /** Up-to-date watches whose clients have requested a progress message. */
   readonly #asked = new Set<Watch>();
   readonly #turnBytes = new TurnBytes(costs.BYTES_PER_TURN);
@@ -100,7 +100,7 @@ export class Watches {
     this.#ports = ports;
     this.#limits = limits;
     this.#memory = new WatchMemory(limits);
-    this.#untold = new Untold(machine.changes);
+    this.#untold = new UnsentChanges(machine.changes);
   }
 
   get count(): number {

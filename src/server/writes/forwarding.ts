@@ -3,9 +3,9 @@
  * are in the log. The bytes of unanswered batches are limited, because heartbeats and votes use the same connection.
  */
 import { weightOf } from '../../kv/contract/caller.ts';
-import { PassingMap } from '../../kv/tables/passing-map.ts';
+import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import { isDeferrable } from '../../wire/precedence.ts';
+import { isDeferrable } from '../../wire/write-priority.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
 import type { WriteRequest } from '../contract/requests.ts';
@@ -37,7 +37,7 @@ export class Forwarding {
     isOver: ({ settled }) => settled,
     goesWith: () => false,
   });
-  readonly #batches = new PassingMap<Batch>();
+  readonly #batches = new SequenceMap<Batch>();
   /**
    * The bytes of unanswered batches, for each peer. They are counted separately so that a former leader that never
    * answers does not block forwarding to the new one.

@@ -9,7 +9,7 @@
  *                                       entry may still be elected (Raft paper, section 5.4.2 and figure 8)
  */
 import type { Reply } from '../../kv/contract/operation.ts';
-import { PassingMap } from '../../kv/tables/passing-map.ts';
+import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { LogIndex, MemberId, Position, Term } from '../../raft/contract/types.ts';
 import type { WriteRequest } from '../contract/requests.ts';
 import { LOOK_THROUGH_MIN } from '../contract/waiting-list.ts';
@@ -43,7 +43,7 @@ export class PlacedWrites {
    * The waiting writes by log index, usually in one `Place` for each term. If a peer claims a term in which this node
    * led, this node's own `Place` comes first.
    */
-  readonly #places = new PassingMap<Place[]>();
+  readonly #places = new SequenceMap<Place[]>();
   /** A lower bound for the terms of all waiting writes. */
   #oldestTerm: Term = 0;
   /** The term of the last applied entry. */

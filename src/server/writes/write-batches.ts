@@ -10,7 +10,7 @@ import { encodeEnvelope } from '../../wire/envelope.ts';
 import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 import { encodeOperation } from '../../wire/operation-codec.ts';
 import type { ForwardResult } from '../../wire/peer-protocol.ts';
-import { isDeferrable, isExpiry, isRenewal } from '../../wire/precedence.ts';
+import { isDeferrable, isExpiry, isRenewal } from '../../wire/write-priority.ts';
 import { groupByBytes } from '../contract/group-by-bytes.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { WriteRequest } from '../contract/requests.ts';

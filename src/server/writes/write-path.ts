@@ -12,14 +12,14 @@
 import type { Raft } from '../../raft/raft.ts';
 import { weightOf } from '../../kv/contract/caller.ts';
 import type { Operation } from '../../kv/contract/operation.ts';
-import { PassingMap } from '../../kv/tables/passing-map.ts';
+import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Settled } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId, Millis, Ref, Term } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/envelope.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { nameOf } from '../../wire/member-id.ts';
 import type { ForwardResult } from '../../wire/peer-protocol.ts';
-import { isExpiry } from '../../wire/precedence.ts';
+import { isExpiry } from '../../wire/write-priority.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
 import { FairQueue } from './fair-queue.ts';
 import { Forwarding } from './forwarding.ts';
@@ -68,7 +68,7 @@ export class WritePath {
   readonly #waiting = new WaitingList<WriteRequest>();
   #retryAt: Millis = Number.POSITIVE_INFINITY;
   #nextRef: Ref = 1;
-  readonly #proposed = new PassingMap<readonly (readonly Proposal[])[]>();
+  readonly #proposed = new SequenceMap<readonly (readonly Proposal[])[]>();
   readonly #long: LongWrites;
   readonly #forwarding: Forwarding;
   /** Writes with a position in the log, until they are applied. */

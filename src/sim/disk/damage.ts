@@ -9,7 +9,7 @@ import { readSlots, WATERMARK_FILE } from '../../storage/log/watermark-slots.ts'
 import type { Device } from './device.ts';
 import type { Change } from './image.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';
-import { unvouched } from './unvouched.ts';
+import { unvouched } from './undetectable-loss.ts';
 
 export type Damage =
   | { readonly kind: 'bit flip'; readonly of: 'record' | 'newest block' | 'file' | 'snapshot' }

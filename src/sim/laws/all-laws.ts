@@ -13,13 +13,13 @@ import { LeaderAppendOnly } from './leader-append-only.ts';
 import { LeaderCompleteness } from './leader-completeness.ts';
 import { LogMatching } from './log-matching.ts';
 import { MessageBudget, type MessageBudgetOptions } from './message-budget.ts';
-import { NeverBack } from './never-back.ts';
+import { NeverBack } from './monotonic-state.ts';
 import { PayloadHashes } from './payload-hash.ts';
 import { PromiseBeforeFsync } from './promise-before-fsync.ts';
 import { ReadsAsWritten } from './reads-as-written.ts';
 import { ShadowLogs } from './shadow-logs.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
-import { VotesForAsGood } from './votes-for-as-good.ts';
+import { VotesForAsGood } from './election-restriction.ts';
 
 /** The records that several laws read. Each observation updates them before any law sees that observation. */
 export interface Books {

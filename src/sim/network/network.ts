@@ -14,13 +14,13 @@ import type { TraceHash } from '../kernel/trace-hash.ts';
 import { isGreeted, isWelcomed, type Lane } from './lane.ts';
 import { LateCopies } from './late-copies.ts';
 import { MessageTreatment } from './message-faults.ts';
-import type { Resident } from './resident.ts';
+import type { HostProcess } from './host-process.ts';
 import { SimulatedSocket } from './simulated-socket.ts';
 import type { Delivery, SocketNetwork } from './simulated-socket.ts';
 import type { CopyRate, Weather } from './weather.ts';
 
 export interface Port {
-  readonly resident: Resident;
+  readonly resident: HostProcess;
   /** Who connects to this port. Connections of peers carry Raft messages, which get the faults of message-faults.ts. */
   readonly kind: 'client' | 'peer';
   accept(socket: SimulatedSocket): void;
@@ -73,7 +73,7 @@ export class Network implements SocketNetwork {
     };
   }
 
-  dial(from: Resident, address: Endpoint): SimulatedSocket {
+  dial(from: HostProcess, address: Endpoint): SimulatedSocket {
     const socket = new SimulatedSocket(from, this);
     this.#knock(socket, address);
     return socket;
@@ -259,7 +259,7 @@ export class Network implements SocketNetwork {
   }
 
   /** Closes all connections of a killed process, as the operating system does, so that the other sides notice. */
-  processKilled(resident: Resident): void {
+  processKilled(resident: HostProcess): void {
     for (const lane of this.#lanesOf(resident)) this.#send(lane, { type: 'end' });
   }
 
@@ -275,11 +275,11 @@ export class Network implements SocketNetwork {
   }
 
   /** Drops the connections of a failed machine without closing them. The other sides notice nothing (half-open). */
-  machineLost(resident: Resident): void {
+  machineLost(resident: HostProcess): void {
     for (const lane of this.#lanesOf(resident)) this.#lanes.delete(lane.from);
   }
 
-  #lanesOf(resident: Resident): readonly Lane[] {
+  #lanesOf(resident: HostProcess): readonly Lane[] {
     return [...this.#lanes.values()].filter((lane) => lane.from.owner === resident);
   }
 

@@ -3,7 +3,7 @@
  * actions of the other side are noticed after a delay, or never (half-open).
  */
 import type { DialledSocket } from '../../transport/index.ts';
-import type { Resident } from './resident.ts';
+import type { HostProcess } from './host-process.ts';
 
 export type Delivery =
   | { readonly type: 'frame'; readonly bytes: Uint8Array }
@@ -26,7 +26,7 @@ const KERNEL_BUFFER_BYTES = 256 * 1024;
 const CLOSE_TIMEOUT_MS = 5_000;
 
 export class SimulatedSocket implements DialledSocket {
-  readonly owner: Resident;
+  readonly owner: HostProcess;
   readonly #network: SocketNetwork;
   readonly #listeners = new Map<string, Listener[]>();
   #state: 'connecting' | 'open' | 'closing' | 'closed' = 'connecting';
@@ -40,7 +40,7 @@ export class SimulatedSocket implements DialledSocket {
   readonly #untold: { leftBytes: number; readonly sent: () => void }[] = [];
 
   /** `scale` multiplies the size of messages in transit, so that a few of them fill the buffers. */
-  constructor(owner: Resident, network: SocketNetwork, scale = 1) {
+  constructor(owner: HostProcess, network: SocketNetwork, scale = 1) {
     this.owner = owner;
     this.#network = network;
     this.#scale = scale;

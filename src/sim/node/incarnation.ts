@@ -6,7 +6,7 @@
  */
 import type { HostClock } from '../../server/contract/host.ts';
 import type { Cancel, Kernel } from '../kernel/kernel.ts';
-import type { Resident } from '../network/resident.ts';
+import type { HostProcess } from '../network/host-process.ts';
 
 interface Timer {
   /** When the timer fires, in milliseconds of the process's own clock. */
@@ -23,7 +23,7 @@ interface IncarnationParts {
   readonly turnMs?: number | undefined;
 }
 
-export class Incarnation implements Resident {
+export class Incarnation implements HostProcess {
   readonly host: string;
   readonly clock: HostClock;
   /**

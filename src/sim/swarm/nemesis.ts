@@ -3,20 +3,26 @@ import type { LogIndex } from '../../raft/contract/types.ts';
 import { SOUND_DISK } from '../disk/index.ts';
 import type { Damage } from '../disk/index.ts';
 import type { Death, SimulatedNode } from '../node/simulated-node.ts';
-import type { Active } from './active.ts';
-import { atStep, breakTransfers, changeMembers, crashInTruncation, damageAtMoment } from './ambushes.ts';
+import type { Active } from './active-fault.ts';
+import {
+  atStep,
+  breakTransfers,
+  changeMembers,
+  crashInTruncation,
+  damageAtMoment,
+} from './triggered-faults.ts';
 import { DirectoryCopies, memberIn } from './directory-copies.ts';
 import type { Fault, Harm, HarmKind, Whom } from './faults.ts';
 import * as effects from './harm-effects.ts';
 import { setWeather } from './set-weather.ts';
-import type { Victims } from './victims.ts';
+import type { FaultTargets } from './fault-targets.ts';
 
 /** The longest time until a stopping node runs again: 3 s for its clients to disconnect, then 0.5 s to the restart. */
 const STOP_MS_MAX = 4_000;
 const LOOK_EVERY_MS = 50;
 
 export class Nemesis {
-  readonly #victims: Victims;
+  readonly #victims: FaultTargets;
   readonly #copies: DirectoryCopies;
   readonly #active = new Set<Active>();
   readonly #counts = new Map<HarmKind, number>();
@@ -25,7 +31,7 @@ export class Nemesis {
    */
   #slowUntilMs = 0;
 
-  constructor(victims: Victims) {
+  constructor(victims: FaultTargets) {
     this.#victims = victims;
     this.#copies = new DirectoryCopies(victims.nodes);
   }

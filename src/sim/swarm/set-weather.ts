@@ -1,6 +1,6 @@
 /** Sets the state of the network according to all current faults together. */
 import type { Climate, Weather } from '../network/weather.ts';
-import type { Active } from './active.ts';
+import type { Active } from './active-fault.ts';
 import { blockedPairs, latePairs } from './blocked-pairs.ts';
 import type { Hosts } from './blocked-pairs.ts';
 import { answersLost, lateCopies } from './harm-effects.ts';

@@ -3,7 +3,7 @@
  * the lock's tickets (keys.ts). That releases the lock but leaves the protected keys intact.
  */
 import type { FenceOperation, KeyRange } from '../../kv/contract/operation.ts';
-import { lineOf } from '../../wire/lines.ts';
+import { lineOf } from '../../wire/ticket-prefixes.ts';
 import { bytes } from './keys.ts';
 
 export const LINE = lineOf('lock', 'count');

@@ -16,7 +16,7 @@ import type { RandomStream } from '../kernel/random.ts';
 import { CALL_MS, leaseGrant, leaseOf, Program } from './program.ts';
 import { RecordedCaller } from './recorded-caller.ts';
 import type { Recording } from './recorded-caller.ts';
-import { Shift } from './shift.ts';
+import { ClientLoop } from './client-loop.ts';
 
 const TTLS_MS = [150, 600, 2_000] as const;
 const RENEWALS_MAX = 6;
@@ -57,7 +57,7 @@ export class LeaseHolder {
   readonly #program: Program;
   readonly #caller: RecordedCaller;
   readonly #draws: RandomStream;
-  readonly #shift: Shift;
+  readonly #shift: ClientLoop;
   /**
    * A generation number in this client's key names. It increases after a write without an answer, so that the client
    * moves on to fresh keys: that write may still take effect.
@@ -71,7 +71,7 @@ export class LeaseHolder {
     this.#program = new Program(world.driver, recording.kernel);
     this.#caller = new RecordedCaller(`${name}l`, world.driver, recording);
     this.#draws = draws;
-    this.#shift = new Shift(recording, () => this.#holdOneAfterTheOther());
+    this.#shift = new ClientLoop(recording, () => this.#holdOneAfterTheOther());
   }
 
   work(): void {

@@ -20,7 +20,7 @@ import type {
   ScanQuery,
 } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import { ticketKey } from '../../wire/lines.ts';
+import { ticketKey } from '../../wire/ticket-prefixes.ts';
 import { encodeOperation } from '../../wire/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { LockBook } from '../laws/locks.ts';
@@ -29,7 +29,7 @@ import { bytes, get } from './keys.ts';
 import { CALL_MS, leaseGrant, leaseOf, Program } from './program.ts';
 import { RecordedCaller } from './recorded-caller.ts';
 import type { Recording } from './recorded-caller.ts';
-import { Shift } from './shift.ts';
+import { ClientLoop } from './client-loop.ts';
 
 const TTLS_MS = [600, 1_500, 3_000] as const;
 const UPDATES_MAX = 6;
@@ -71,7 +71,7 @@ export class LockHolder {
   readonly #program: Program;
   readonly #caller: RecordedCaller;
   readonly #draws: RandomStream;
-  readonly #shift: Shift;
+  readonly #shift: ClientLoop;
   #updates = 0;
 
   constructor({ name, world, draws, recording }: LockHolderParts) {
@@ -80,7 +80,7 @@ export class LockHolder {
     this.#program = new Program(world.driver, recording.kernel);
     this.#caller = new RecordedCaller(`${name}k`, world.driver, recording);
     this.#draws = draws;
-    this.#shift = new Shift(recording, () => this.#lockOneTimeAfterTheOther());
+    this.#shift = new ClientLoop(recording, () => this.#lockOneTimeAfterTheOther());
   }
 
   get open(): number {

@@ -10,7 +10,7 @@ import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { Network } from '../network/network.ts';
-import type { Resident } from '../network/resident.ts';
+import type { HostProcess } from '../network/host-process.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 
 export interface ClientWorld {
@@ -25,9 +25,9 @@ export interface Reach {
   readonly sessionTtlMs: number;
 }
 
-type ClientTraits = Required<Pick<Resident, 'followsStream' | 'caller'>>;
+type ClientTraits = Required<Pick<HostProcess, 'followsStream' | 'caller'>>;
 
-export class ClientMachine implements Resident {
+export class ClientMachine implements HostProcess {
   readonly host: string;
   readonly followsStream: boolean;
   readonly caller: () => ClientCaller;

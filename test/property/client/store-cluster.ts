@@ -10,7 +10,7 @@ import type {
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/envelope.ts';
-import { isDeferrable } from '../../../src/wire/precedence.ts';
+import { isDeferrable } from '../../../src/wire/write-priority.ts';
 import { levelOf } from '../../../src/wire/read-level.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';

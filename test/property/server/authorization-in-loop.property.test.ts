@@ -10,7 +10,7 @@ import type { AnyQuery, Bytes, KvRecord, Operation } from '../../../src/kv/contr
 import { keyText } from '../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import type { ClientMessage, ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { lineOf, ticketKey } from '../../../src/wire/lines.ts';
+import { lineOf, ticketKey } from '../../../src/wire/ticket-prefixes.ts';
 import { encodeOperation } from '../../../src/wire/operation-codec.ts';
 import { Bench } from '../../unit/server/loop-bench.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { ClusterReport, KnownStatus } from '../../../src/cli/cluster/status.ts';
-import { felt, gapBefore } from '../../../src/cli/drill/felt.ts';
-import type { Call } from '../../../src/cli/drill/felt.ts';
+import { felt, gapBefore } from '../../../src/cli/drill/client-impact.ts';
+import type { Call } from '../../../src/cli/drill/client-impact.ts';
 import { reliability } from '../../../src/cli/drill/failovers.ts';
 import type { FailoverRecord } from '../../../src/cli/drill/failovers.ts';
-import { leaderToStrike, unfitForDrill } from '../../../src/cli/drill/guard-rails.ts';
+import { leaderToStrike, unfitForDrill } from '../../../src/cli/drill/preconditions.ts';
 import { summed } from '../../../src/cli/drill/records.ts';
 import type { DrillRecord } from '../../../src/cli/drill/records.ts';
 import { agoOf, showReport } from '../../../src/cli/drill/show.ts';

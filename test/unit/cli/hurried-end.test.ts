@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 import { outputFor } from '../../../src/cli/command/client-session.ts';
 import { saveAs } from '../../../src/cli/snapshot/new-file.ts';
-import { NewPlace } from '../../../src/server/backups/new-place.ts';
+import { NewPlace } from '../../../src/server/backups/staging-folder.ts';
 import { temporaryFolder } from '../storage/fixtures.ts';
 import { fakeIo } from './fake-io.ts';
 

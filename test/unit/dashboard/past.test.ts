@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { happeningsIn } from '../../../src/dashboard/happenings.ts';
+import { happeningsIn } from '../../../src/dashboard/events.ts';
 import { loadIn } from '../../../src/dashboard/load.ts';
 import { Past } from '../../../src/dashboard/past.ts';
 import { readPast, type NodeEvent, type PastReport } from '../../../src/dashboard/past-report.ts';
-import { reignsIn } from '../../../src/dashboard/reigns.ts';
+import { reignsIn } from '../../../src/dashboard/leader-periods.ts';
 
 function event(node: string, at: number, message: string, about: NodeEvent['about'] = {}): NodeEvent {
   return { node, at, level: 'info', message, about };

@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { EmptiedMaps } from '../../../src/kv/tables/emptied-maps.ts';
-import { PassingMap } from '../../../src/kv/tables/passing-map.ts';
+import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
 import { SESSION_LIMITS, SessionTable } from '../../../src/kv/sessions/session-table.ts';
 import { RequestTable, readRequest } from '../../../src/server/contract/requests.ts';
 
@@ -51,7 +51,7 @@ it('so do idle sessions, although they keep their last reply', () => {
 });
 
 it('a map that is repeatedly filled and emptied keeps its capacity', () => {
-  const map = new PassingMap<object>(new EmptiedMaps());
+  const map = new SequenceMap<object>(new EmptiedMaps());
   const item = {};
   const turns = (count: number): void => {
     for (let turn = 0; turn < count; turn += 1) {
@@ -67,7 +67,7 @@ it('a map that is repeatedly filled and emptied keeps its capacity', () => {
 
 it('the remaining entries of a map stay when others are added', () => {
   const emptied = new EmptiedMaps();
-  const maps = Array.from({ length: 600 }, () => new PassingMap<{ readonly number: number }>(emptied));
+  const maps = Array.from({ length: 600 }, () => new SequenceMap<{ readonly number: number }>(emptied));
   for (const map of maps) {
     for (let number = 0; number < AT_ONCE; number += 1) map.set(number, { number });
     for (let number = 0; number < AT_ONCE; number += 1) if (number % 50 !== 0) map.delete(number);

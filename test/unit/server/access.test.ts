@@ -14,7 +14,7 @@ import { WebSocket } from 'ws';
 import { connect } from '../../../src/client/index.ts';
 import type { AuditRecord } from '../../../src/server/contract/audit.ts';
 import { Access } from '../../../src/server/access/access.ts';
-import { EndingCertificates } from '../../../src/server/access/ending.ts';
+import { EndingCertificates } from '../../../src/server/access/expiry-warnings.ts';
 import { lineFor, newToken } from '../../../src/server/access/tokens.ts';
 import { bindBoth } from '../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { PeerStatus } from '../../../src/raft/status.ts';
 import { BETWEEN_DRILLS_MS, type DrilledNode, Drills } from '../../../src/server/drills/drills.ts';
-import { drillRefusal } from '../../../src/server/drills/guard-rails.ts';
+import { drillRefusal } from '../../../src/server/drills/preconditions.ts';
 import { ALL_DRILLS, DRILLS_KEPT } from '../../../src/server/drills/records.ts';
 import { asMemberId } from '../../../src/wire/member-id.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';

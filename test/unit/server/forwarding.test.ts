@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { PassingMap } from '../../../src/kv/tables/passing-map.ts';
+import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
 import { Forwarding } from '../../../src/server/writes/forwarding.ts';
 import { asMemberId } from '../../../src/wire/member-id.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
@@ -65,7 +65,7 @@ it('unanswered writes to the last leader do not delay writes to the next one', (
 
 it('the number of unanswered writes is not counted again for each write', () => {
   const bench = new ForwardingBench();
-  const looks = vi.spyOn(PassingMap.prototype, 'entries');
+  const looks = vi.spyOn(SequenceMap.prototype, 'entries');
   for (let id = 1; id <= 10; id += 1) {
     bench.write(id, encodeOperation(put('k', 'v')));
     expect(bench.send(N1)).toBe(1);

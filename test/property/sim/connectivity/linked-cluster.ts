@@ -18,7 +18,7 @@ import { Archive } from '../../../../src/sim/swarm/archive.ts';
 import { drawPlan } from '../../../../src/sim/swarm/draw-plan.ts';
 import type { Timing } from '../../../../src/sim/swarm/plan.ts';
 import { hostsOf, settingsOf } from '../../../../src/sim/swarm/settings.ts';
-import { hireCrew } from '../../../../src/sim/workload/crew.ts';
+import { hireCrew } from '../../../../src/sim/workload/all-clients.ts';
 import type { Recording } from '../../../../src/sim/workload/recorded-caller.ts';
 import { ClientMachine, simulatedDriver } from '../../../../src/sim/workload/simulated-client.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/storage/index.ts';

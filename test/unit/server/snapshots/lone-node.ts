@@ -2,7 +2,7 @@
 import { machineHost } from '../../../../src/server/node/machine-host.ts';
 import { memberId } from '../../../../src/wire/member-id.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
-import { CoreLife } from '../../../../src/server/node/core-life.ts';
+import { CoreLifecycle } from '../../../../src/server/node/core-lifecycle.ts';
 import { type HostClock, type NodeHost } from '../../../../src/server/contract/host.ts';
 import type { NodeCore } from '../../../../src/server/node/node-core.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
@@ -38,7 +38,7 @@ const SNAPSHOT_LOG_BYTES = 64 * 1_024;
 export class LoneNode {
   readonly clock: ManualClock;
   readonly directory: DataDirectory;
-  readonly life: CoreLife;
+  readonly life: CoreLifecycle;
   readonly said: string[] = [];
   readonly failures: unknown[] = [];
   readonly losses: Error[] = [];
@@ -64,7 +64,7 @@ export class LoneNode {
     const say = (_data: object, message: string): void => void this.said.push(message);
     const host: NodeHost = { ...machineHost, clock: hostClock(clock) };
     const log = { error: say, warn: say, info: say, debug: say };
-    this.life = new CoreLife({
+    this.life = new CoreLifecycle({
       settings,
       genesis,
       directory,

@@ -1,0 +1,76 @@
+/**
+ * Measures the interruption that clients saw, from the times of their calls. All times are milliseconds of one
+ * monotonic clock.
+ */
+
+export interface Call {
+  readonly begunAt: number;
+  readonly endedAt: number;
+  /** The error code, or null if the call succeeded. */
+  readonly failure: string | null;
+}
+
+export interface ClientImpact {
+  readonly answered: number;
+  /** The number of failed calls for each error code. */
+  readonly failed: Readonly<Record<string, number>>;
+  /** The longest time without a successful answer. */
+  readonly gapMs: number;
+  /**
+   * The time from the fault to the first successful answer to a call that began after it, or null if there was none.
+   */
+  readonly firstMs: number | null;
+  /** The longest duration of a successful call. */
+  readonly slowestMs: number;
+}
+
+/**
+ * Summarizes the calls that were open at `from` or began later. The gap is measured from the last answer before `from`:
+ *
+ *   answers   │ │ │ │      │ │ │ │
+ *                    ^ from
+ *                   └──────┘ gap
+ */
+export function felt(calls: readonly Call[], from: number): ClientImpact {
+  const later = calls.filter(({ endedAt }) => endedAt >= from);
+  const answered = later.filter(({ failure }) => failure === null);
+  const last = answersOf(calls)
+    .filter((at) => at < from)
+    .at(-1);
+  // If the last calls failed, the gap lasts until they failed.
+  const end = later.reduce((at, { endedAt }) => Math.max(at, endedAt), from);
+  const [first] = answersOf(later.filter(({ begunAt }) => begunAt >= from));
+  return {
+    answered: answered.length,
+    failed: countedByCode(later),
+    gapMs: Math.round(longestGap([last ?? from, ...answersOf(later), end])),
+    firstMs: first === undefined ? null : Math.round(first - from),
+    slowestMs: Math.round(answered.reduce((ms, call) => Math.max(ms, call.endedAt - call.begunAt), 0)),
+  };
+}
+
+/** Returns the longest time between two answers before `until`. */
+export function gapBefore(calls: readonly Call[], until: number): number {
+  return Math.round(longestGap(answersOf(calls).filter((at) => at < until)));
+}
+
+function answersOf(calls: readonly Call[]): readonly number[] {
+  const answered = calls.filter(({ failure }) => failure === null);
+  return answered.map(({ endedAt }) => endedAt).toSorted((a, b) => a - b);
+}
+
+function longestGap(marks: readonly number[]): number {
+  return marks.reduce((longest, mark, place) => Math.max(longest, mark - (marks[place - 1] ?? mark)), 0);
+}
+
+function countedByCode(calls: readonly Call[]): Readonly<Record<string, number>> {
+  const counts = new Map<string, number>();
+  for (const { failure } of calls) {
+    if (failure !== null) counts.set(failure, (counts.get(failure) ?? 0) + 1);
+  }
+  return Object.fromEntries(counts);
+}
+
+export function sumOf(counts: Readonly<Record<string, number>>): number {
+  return Object.values(counts).reduce((sum, count) => sum + count, 0);
+}

@@ -1,0 +1,71 @@
+/**
+ * Tracks a command and all processes that it starts, so that they can be signalled together: in `sh -c 'a && b'`, a
+ * signal to the shell alone would leave its child running. Normally they get their own process group. That requires a
+ * new session, which has no terminal. A command that reads from the terminal therefore stays in the current session,
+ * and its processes are found by an environment variable.
+ */
+import type { ChildProcess } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { factsOf, hasVariable, runningProcesses } from './processes.ts';
+
+export interface ProcessGroup {
+  /** The value of the `detached` option with which to spawn the command. */
+  readonly detached: boolean;
+  readonly env: Readonly<Record<string, string>>;
+  /** Sends a signal to the command and all processes that it started. */
+  signal(command: ChildProcess, signal: NodeJS.Signals): void;
+  /** Whether any process of the command is still running. */
+  isAlive(command: ChildProcess): boolean;
+  /** Returns the argument for `kill`: the process group if there is one, otherwise only the command's own process. */
+  target(pid: number): number;
+}
+
+export function familyFor(hasTerminal: boolean): ProcessGroup {
+  return hasTerminal || process.platform === 'win32' ? markedFamily(randomUUID()) : GROUP;
+}
+
+const GROUP: ProcessGroup = {
+  detached: true,
+  env: {},
+  signal: ({ pid }, signal) => {
+    if (pid !== undefined) sent(-pid, signal);
+  },
+  isAlive: ({ pid }) => {
+    if (pid === undefined || !sent(-pid, 0)) return false;
+    // Signal 0 also finds zombies, which may never be reaped in a container. So on Linux, check /proc for live ones.
+    const isLinux = factsOf(process.pid) !== null;
+    return !isLinux || runningProcesses().some(({ group }) => group === pid);
+  },
+  target: (pid) => -pid,
+};
+
+const MARK = 'QUORATE_FAMILY';
+
+function markedFamily(mark: string): ProcessGroup {
+  const session = factsOf(process.pid)?.session;
+  // Only processes in this session count. A process that has left it is a daemon and is meant to keep running.
+  const members = (): readonly number[] =>
+    runningProcesses()
+      .filter((each) => each.session === session && hasVariable(each.pid, MARK, mark))
+      .map(({ pid }) => pid);
+  return {
+    detached: false,
+    env: { [MARK]: mark },
+    signal: (command, signal) => {
+      command.kill(signal);
+      for (const pid of members()) if (pid !== command.pid) sent(pid, signal);
+    },
+    isAlive: () => members().length > 0,
+    target: (pid) => pid,
+  };
+}
+
+/** Sends a signal to a process or process group. Returns false if the target does not exist. */
+function sent(to: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(to, signal);
+  } catch (error) {
+    // The process belongs to another user, as with sudo. It exists, but this process may not send it signals.
+    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+  }
+}

@@ -1,0 +1,105 @@
+/** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
+import type { WatchFilter } from '../../wire/client-protocol.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { type Calls, FAREWELL } from '../requests/calls.ts';
+import { type CallLimits, TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
+import { OVERLOADED_RETRY_MS, WATCH_PROGRESS_MS } from '../engine/timing.ts';
+import type { Key } from '../arguments/keys.ts';
+import type { CallOptions } from '../arguments/options.ts';
+import { type Range, toTarget } from '../arguments/ranges.ts';
+
+export interface WaitOptions extends CallOptions {
+  /**
+   * How long to wait in milliseconds, above 0 and up to 2^31 - 1. `Infinity` waits as long as it takes, also over
+   * failovers.
+   *
+   * @default the connection's `timeoutMs`
+   */
+  readonly timeoutMs?: number | undefined;
+
+  /**
+   * Stops waiting. The call rejects with ABORTED and removes its ticket.
+   *
+   * @default none
+   */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The changes to wait for, from a revision on. */
+export interface Change {
+  readonly in: Key | Range;
+  readonly from: number;
+  readonly filter: WatchFilter;
+}
+
+export class WaitDeadline {
+  readonly #calls: Calls;
+  readonly #line: string;
+  readonly #timeoutMs: number;
+  readonly #until: number;
+  readonly #signal: AbortSignal | undefined;
+
+  /** `line` is the key prefix of the tickets. It is used only in error messages. */
+  constructor(calls: Calls, line: string, { timeoutMs, signal }: WaitOptions) {
+    this.#calls = calls;
+    this.#line = line;
+    const isEndless = timeoutMs === Infinity;
+    const limits = calls.limits({ timeoutMs: isEndless ? undefined : timeoutMs, signal });
+    this.#timeoutMs = isEndless ? timeoutMs : limits.timeoutMs;
+    this.#until = calls.driver.now() + this.#timeoutMs;
+    this.#signal = limits.signal;
+  }
+
+  /** Runs a request and retries it while it fails with OVERLOADED, so that the program keeps its place in the line. */
+  async insist<T>(ask: (limits: CallLimits) => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await ask(this.limits());
+      } catch (error) {
+        if (!QuorateError.is(error) || error.code !== 'OVERLOADED') throw error;
+        await this.#calls.pause(error.details.retryAfterMs ?? OVERLOADED_RETRY_MS, this.limits());
+      }
+    }
+  }
+
+  /** Returns the remaining timeout and the signal for the next request. Throws TIMEOUT after the deadline. */
+  limits(): CallLimits {
+    const leftMs = this.#until - this.#calls.driver.now();
+    if (leftMs > 0) return { timeoutMs: Math.min(leftMs, TIMEOUT_MS_MAX), signal: this.#signal };
+    const message = `${this.#line} was not free within ${this.#timeoutMs} ms`;
+    throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
+  }
+
+  /** Returns the timeout and signal for a cleanup request, which must run even after the deadline or an abort. */
+  lastLook(): CallLimits {
+    const isLate = this.#until - this.#calls.driver.now() < FAREWELL.timeoutMs;
+    return isLate || this.#signal?.aborted === true ? FAREWELL : this.limits();
+  }
+
+  /**
+   * Waits for a matching change. Also resolves at the deadline, on an abort, or if the revision was compacted, so the
+   * caller must read the state again. Throws when `lost` aborts.
+   */
+  async change({ in: target, from, filter }: Change, lost?: AbortSignal): Promise<void> {
+    lost?.throwIfAborted();
+    const { timeoutMs, signal } = this.limits();
+    if (signal?.aborted === true) return;
+    const { driver } = this.#calls;
+    const terms = { range: toTarget(target, undefined), from, filter, previous: false };
+    const undo: (() => void)[] = [];
+    try {
+      await new Promise<void>((resolve, reject) => {
+        const look = (): void => resolve();
+        const stream = driver.watch({ ...terms, progressMs: WATCH_PROGRESS_MS }, timeoutMs, (news) => {
+          if (news.type === 'ended' && news.error.code !== 'COMPACTED') reject(news.error);
+          else if (news.type !== 'progress') look();
+        });
+        undo.push(() => stream.close(), driver.schedule(timeoutMs, look));
+        undo.push(driver.onAbort(signal, look), driver.onAbort(lost, look));
+      });
+    } finally {
+      for (const each of undo) each();
+    }
+    lost?.throwIfAborted();
+  }
+}

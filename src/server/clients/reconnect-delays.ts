@@ -1,0 +1,20 @@
+/**
+ * Staggers the reconnects of clients that a node refuses because it does not serve yet. All clients of a cluster try to
+ * connect to a starting node. Refusing thousands of them again and again would slow down its start.
+ */
+import type { Millis } from '../../raft/contract/types.ts';
+
+/** The gap between the retry times of two clients. Refusing one client takes about half a millisecond. */
+const GAP_MS: Millis = 5;
+/** The longest retry delay, so that clients return soon after the node begins to serve. */
+const WAIT_MS_MAX: Millis = 10_000;
+
+export class ReconnectDelays {
+  #last: Millis = 0;
+
+  /** Returns how many milliseconds the next client should wait. */
+  next(now: Millis): Millis {
+    this.#last = Math.min(Math.max(this.#last, now) + GAP_MS, now + WAIT_MS_MAX);
+    return Math.ceil(this.#last - now);
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Finds members that have moved to another address. Of two nodes, the one with the smaller name connects. So a node
+ * whose address is outdated for the others cannot repair this by itself:
+ *
+ *   n3 has moved     n1 still dials the old address. n3 notices that n1 has not connected, and sends it a join request
+ *                    (place-search.ts)
+ *   n1 is asked      n1 now also dials the address in that request
+ *   n1 reaches n3    n1 forwards the request to the leader, which appends the new address to the log
+ *
+ * So an address gets into the log only after another member has reached the node there.
+ */
+import type { MemberId } from '../../raft/contract/types.ts';
+import { parseEndpoint } from '../../wire/endpoints.ts';
+import { nameOf } from '../../wire/member-id.ts';
+import type { PlaceWanted } from '../../wire/peer-protocol.ts';
+import { isLoopback } from '../config/resolve.ts';
+
+interface Heard {
+  readonly question: PlaceWanted;
+  /**
+   * The member's address in the log when the request arrived. The request may replace only that address. Otherwise two
+   * members that reach a node at different addresses would overwrite each other's address forever.
+   */
+  readonly replaces: string;
+}
+
+export class MovedMembers {
+  readonly #heard = new Map<MemberId, Heard>();
+
+  /**
+   * Stores a member's join request. Returns true if its address differs from that of the previous request. Call it only
+   * for members, so that the memory stays bounded.
+   */
+  hear(id: MemberId, question: PlaceWanted, inLog: string): boolean {
+    const isNew = this.#heard.get(id)?.question.address !== question.address;
+    this.#heard.set(id, { question, replaces: inLog });
+    return isNew;
+  }
+
+  keepOnly(members: ReadonlySet<MemberId>): void {
+    for (const id of this.#heard.keys()) if (!members.has(id)) this.#heard.delete(id);
+  }
+
+  addressesOf(name: string): readonly string[] {
+    return [...this.#heard].flatMap(([id, { question }]) => (nameOf(id) === name ? question.address : []));
+  }
+
+  /**
+   * Returns the join requests of members that this node has reached at a new address. `reachedAt` returns the address
+   * at which this node has dialled a member, or null; `inLog` returns the member's address in the log.
+   */
+  confirmed(
+    reachedAt: (name: string) => string | null,
+    inLog: (id: MemberId) => string,
+  ): readonly PlaceWanted[] {
+    return [...this.#heard].flatMap(([id, { question, replaces }]) => {
+      const { nodeId, address } = question;
+      const isNews = address !== replaces && inLog(id) === replaces;
+      return isNews && reachedAt(nodeId) === address ? question : [];
+    });
+  }
+}
+
+/**
+ * Whether the other members can reach a node at this address. A loopback address works only if the whole cluster is on
+ * one machine.
+ */
+export function isReachable(address: string, others: readonly string[]): boolean {
+  return !isLocal(address) || others.every(isLocal);
+}
+
+function isLocal(address: string): boolean {
+  return isLoopback(parseEndpoint(address).host);
+}

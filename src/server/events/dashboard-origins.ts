@@ -1,0 +1,36 @@
+/**
+ * Decides which web pages of other origins may read from this node: the dashboards that other members serve. So an open
+ * dashboard keeps working when its own node fails. A page is recognized by its `Origin` header, which must be the
+ * client address of a member.
+ */
+const LOOPBACK = /^(?:127\.\d+\.\d+\.\d+|\[::1\]|localhost)$/u;
+
+export class DashboardOrigins {
+  readonly #scheme: string;
+  /** The origins of each member, in the form that browsers send. They remain after a member was removed. */
+  readonly #origins = new Map<string, readonly string[]>();
+
+  /** `isSecure` is true if the cluster uses TLS. Pages that were loaded over plain HTTP are then refused. */
+  constructor(isSecure: boolean) {
+    this.#scheme = isSecure ? 'https' : 'http';
+  }
+
+  /** Allows the dashboard of a member. `client` is the client address that the member reports, as `host:port`. */
+  learn(member: string, client: string): void {
+    this.#origins.set(member, originsOf(`${this.#scheme}://${client}`));
+  }
+
+  admits(origin: string): boolean {
+    return [...this.#origins.values()].some((origins) => origins.includes(origin));
+  }
+}
+
+function originsOf(address: string): readonly string[] {
+  if (!URL.canParse(address)) return [];
+  const url = new URL(address);
+  const { origin } = url;
+  // For a loopback address, also allow `localhost`, because a user may open the dashboard under that name.
+  if (!LOOPBACK.test(url.hostname)) return [origin];
+  url.hostname = 'localhost';
+  return [origin, url.origin];
+}

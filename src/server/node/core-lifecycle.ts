@@ -1,0 +1,275 @@
+/**
+ * Runs the consensus core of a node whose cluster is known. A core cannot replace its own state. So when a snapshot
+ * arrives from a peer, the core is stopped, and a new core opens the data directory as after a restart:
+ *
+ *   open log and newest snapshot ──► run the core ──► a snapshot was received ──► stop, close the log ──► open …
+ *
+ * If the node has lost data that it had acknowledged, node.ts replaces the data directory.
+ */
+import type { MemberId, Position } from '../../raft/contract/types.ts';
+import { isLoss } from '../../storage/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { memberId, nameOf } from '../../wire/member-id.ts';
+import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { NodeDirectory, NodeHost } from '../contract/host.ts';
+import type { Logger } from '../contract/logger.ts';
+import type { LoopEvent } from '../contract/loop-io.ts';
+import { genesisMembership } from '../contract/genesis-members.ts';
+import type { CoreEffects } from './core-io.ts';
+import { NodeCore } from './node-core.ts';
+import { turnAwayForwarded } from './peer-messages.ts';
+import { type ComparisonStatus, StateGuard } from '../integrity/state-guard.ts';
+import { WriteCounts } from '../cluster/write-counts.ts';
+import type { NodeSettings } from '../config/settings.ts';
+import { type Restored, restoreState, stateOptions } from '../snapshots/restore.ts';
+
+export interface CoreLifeEffects
+  extends Omit<CoreEffects, 'installed' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'> {
+  /** The client address of each connected peer. */
+  readonly linked: ReadonlyMap<MemberId, string>;
+  voters(): readonly MemberId[];
+  /** Called when a new core has been created, just before it starts. */
+  opened(): void;
+  /**
+   * Called when this node may have lost data that it had acknowledged, and the cluster has other nodes to get it from.
+   * The data directory must not be used any more.
+   */
+  lost(why: QuorateError): void;
+  /**
+   * Called when the core stops serving. Its open requests will never be answered and an orderly stop will never finish,
+   * so the node must disconnect all clients.
+   */
+  interrupted(): void;
+}
+
+interface CoreLifecycleParts {
+  readonly settings: NodeSettings;
+  readonly genesis: Genesis;
+  readonly directory: NodeDirectory;
+  readonly host: NodeHost;
+  readonly log: Logger;
+  readonly effects: CoreLifeEffects;
+}
+
+export class CoreLifecycle {
+  readonly #self: MemberId;
+  readonly #settings: NodeSettings;
+  readonly #genesis: Genesis;
+  readonly #directory: NodeDirectory;
+  readonly #host: NodeHost;
+  readonly #log: Logger;
+  readonly #effects: CoreLifeEffects;
+  readonly #writeCounts: WriteCounts;
+  readonly #guard: StateGuard;
+  #core: NodeCore | null = null;
+  #opening: Promise<void> = Promise.resolve();
+  #closed = false;
+  #warningsTold = 0;
+
+  constructor({ settings, genesis, directory, host, log, effects }: CoreLifecycleParts) {
+    this.#self = memberId(settings.id, directory.identity.incarnation);
+    this.#settings = settings;
+    this.#genesis = genesis;
+    this.#directory = directory;
+    this.#host = host;
+    this.#log = log;
+    this.#effects = effects;
+    this.#writeCounts = new WriteCounts({
+      clock: host.clock,
+      remembered: directory.remembered,
+      save: (remembered) => directory.saveRemembered(remembered),
+      send: (peer, message) => this.#send(peer, message),
+      isOlderCopy: (by, writes) =>
+        this.#hasForgotten(`${nameOf(by)} knows of ${writes} writes to it, which is more than it has`),
+      failed: (error) => effects.failed(error),
+    });
+    this.#guard = new StateGuard({
+      clock: host.clock,
+      self: this.#self,
+      voters: () => effects.voters(),
+      askEveryMs: settings.electionTimeoutMaxMs,
+      send: (peer, message) => effects.toPeer(peer, message),
+      isWrong: (reason) => this.#isWrong(reason),
+      warn: (message) => log.error({ code: 'CORRUPT' }, message),
+    });
+  }
+
+  /** The core that serves requests. null at startup, between two cores, and while the state is known to be wrong. */
+  get core(): NodeCore | null {
+    return this.#guard.isQuarantined ? null : this.#core;
+  }
+
+  /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
+  get recovering(): string | null {
+    return this.#guard.waitingFor;
+  }
+
+  get comparison(): ComparisonStatus {
+    return this.#guard.status;
+  }
+
+  post(event: LoopEvent): void {
+    const admitted = this.#writeCounts.admit(event);
+    this.#guard.hear(admitted);
+    if (this.#core === null && admitted.type === 'peerMessages')
+      turnAwayForwarded(admitted.messages, (message) => this.#send(admitted.peer, message));
+    this.#core?.post(admitted);
+  }
+
+  open(): void {
+    this.#writeCounts.start();
+    this.#begin(() => this.#openUnlessLost(null));
+  }
+
+  halt(): void {
+    this.#core?.halt();
+    this.#guard.halt();
+  }
+
+  /** Queues `work` behind earlier tasks. Tasks must not overlap, because they may write the identity file. */
+  readonly #begin = (work: () => Promise<void>): void => {
+    this.#opening = this.#opening.then(work).catch((error: unknown) => this.#effects.failed(error));
+  };
+
+  /** Stops the core and closes its state machine. Resolves when no disk operation is in progress. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.halt();
+    await this.#writeCounts.close();
+    await this.#opening;
+    await this.#core?.idle();
+    this.#core?.machine.close();
+  }
+
+  async #openUnlessLost(fetched: Restored | null): Promise<void> {
+    try {
+      await this.#open(fetched);
+    } catch (error) {
+      fetched?.machine.close();
+      this.#lost(error);
+    }
+  }
+
+  #lost(error: unknown): void {
+    if (!isLoss(error) || !this.#directory.hasOthers) throw error;
+    if (!this.#closed) this.#effects.lost(error);
+  }
+
+  #opened(): void {
+    this.#effects.opened();
+    for (const [peer, client] of this.#effects.linked) this.post({ type: 'peerUp', peer, client });
+  }
+
+  #send(peer: MemberId, message: PeerMessage): void {
+    this.#effects.toPeer(peer, message);
+    this.#effects.flush();
+  }
+
+  /** Drops the reference to the halted core, and tells the write counts and the state guard that it is gone. */
+  #letGo(): void {
+    this.#core = null;
+    this.#writeCounts.closed();
+    this.#guard.closed();
+  }
+
+  /** Halts the core and reports lost data: a peer has proof that this node's log was once longer than it is now. */
+  #hasForgotten(why: string): void {
+    if (this.#core === null || this.#closed) return;
+    this.halt();
+    const { dataDir } = this.#settings;
+    try {
+      this.#lost(new QuorateError('RECOVERING', `${dataDir} is an older copy: ${why}`));
+    } catch (error) {
+      this.#effects.failed(error);
+    }
+  }
+
+  /**
+   * Disconnects the clients and records on disk that the state machine's data is wrong. The log is intact, so the core
+   * keeps running, but it serves no requests until it has fetched the right state.
+   */
+  #isWrong(reason: string): void {
+    this.#log.error(
+      { code: 'CORRUPT' },
+      `${reason}; this node answers no requests until it has fetched the right state`,
+    );
+    this.#effects.interrupted();
+    this.#begin(() => this.#directory.distrust(reason));
+  }
+
+  /** Returns the manifest of the snapshot that ends at `last`; the newest one if there are several. */
+  #snapshotOf({ last }: Restored): SnapshotManifest {
+    const snapshot = this.#directory.snapshots.manifests.find((each) => isSame(each.last, last));
+    if (snapshot === undefined) throw new Error('the snapshot that was fetched is gone');
+    return snapshot;
+  }
+
+  async #open(fetched: Restored | null): Promise<void> {
+    const log = await this.#directory.openLog(genesisMembership(this.#genesis).membership);
+    const { warnings } = this.#directory;
+    for (; this.#warningsTold < warnings.length; this.#warningsTold += 1) {
+      this.#log.warn({}, warnings[this.#warningsTold] ?? '');
+    }
+    if (this.#closed) return fetched?.machine.close();
+    const { snapshots } = this.#directory;
+    const warn = (message: string): void => this.#log.warn({}, message);
+    // Use the fetched state only if its snapshot is completely on disk. Otherwise the node restores its previous state,
+    // and still lacks entries.
+    const isThere = fetched !== null && snapshots.manifests.some(({ last }) => isSame(last, fetched.last));
+    const restored = isThere
+      ? fetched
+      : await restoreState(snapshots, log.baseIndex, stateOptions(this.#settings, this.#host), warn);
+    if (!isThere) fetched?.machine.close();
+    // Snapshots that end before the log begins are of no use, so their space is freed now.
+    else this.#begin(() => snapshots.keepOnly(new Set(snapshots.manifests.map(({ id }) => id))));
+    if (this.#closed) return restored.machine.close();
+    const core = new NodeCore({
+      settings: this.#settings,
+      genesis: this.#genesis,
+      stores: { self: this.#self, log, snapshots, restored },
+      effects: {
+        ...this.#effects,
+        installed: (next) => this.#beginAnew(next),
+        digested: this.#guard.digested,
+        isInDoubt: () => this.#guard.isInDoubt,
+        agreedIndex: () => this.#guard.status.agreedIndex,
+        hasForgotten: (by) =>
+          this.#hasForgotten(`${nameOf(by)} has entries that this node had acknowledged and has lost`),
+      },
+      host: this.#host,
+      logger: this.#log,
+    });
+    this.#core = core;
+    this.#writeCounts.opened(log);
+    this.#guard.opened(core, this.#directory.identity.distrusted);
+    this.#log.info(
+      {
+        clusterId: this.#genesis.clusterId,
+        lastIndex: log.recovered.last.index,
+        restored: restored.last.index,
+      },
+      'joined the cluster',
+    );
+    this.#opened();
+    core.start();
+  }
+
+  #beginAnew(restored: Restored): void {
+    const old = this.#core;
+    if (old === null || this.#closed) return;
+    this.#log.info({ index: restored.last.index }, 'a snapshot was installed');
+    old.halt();
+    this.#letGo();
+    this.#effects.interrupted();
+    this.#begin(async () => {
+      await old.close();
+      if (this.#directory.identity.distrusted !== null)
+        await this.#directory.trust(this.#snapshotOf(restored));
+      await this.#openUnlessLost(restored);
+    });
+  }
+}
+
+function isSame(one: Position, other: Position): boolean {
+  return one.index === other.index && one.term === other.term;
+}

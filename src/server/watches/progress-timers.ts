@@ -1,0 +1,77 @@
+/**
+ * Decides when an idle watch gets a progress message. Each watch is examined once in its interval, not at every event
+ * or turn. So even a hundred thousand watches cost only what they are sent.
+ *
+ *   due at       1,000      1,100      …      5,900
+ *                a, b       c                 d        b got a change at 700, so at 1,000 it is moved to 5,700
+ */
+import type { Millis } from '../../raft/contract/types.ts';
+import type { Watch } from './watch.ts';
+
+/** The due times of progress messages are rounded up to a multiple of this. */
+const STEP_MS = 100;
+/**
+ * The most watches that one turn checks for a due progress message. After a pause of the process a hundred thousand may
+ * be due together, and checking them all would block the loop for 0.3 s.
+ */
+const LOOKS_PER_TURN = 1_000;
+
+export class ProgressTimers {
+  readonly #due = new Map<Millis, Set<Watch>>();
+  readonly #dueAt = new Map<Watch, Millis>();
+  #wakeAt: Millis = Number.POSITIVE_INFINITY;
+
+  get wakeAt(): Millis {
+    return this.#wakeAt;
+  }
+
+  /** Schedules the watch's next progress message for `progressMs` after its last message, unless one is scheduled. */
+  begin(watch: Watch): void {
+    if (watch.progressMs === 0 || this.#dueAt.has(watch)) return;
+    const at = Math.ceil((watch.toldAt + watch.progressMs) / STEP_MS) * STEP_MS;
+    const together = this.#due.get(at);
+    if (together === undefined) this.#due.set(at, new Set([watch]));
+    else together.add(watch);
+    this.#dueAt.set(watch, at);
+    this.#wakeAt = Math.min(this.#wakeAt, at);
+  }
+
+  end(watch: Watch): void {
+    const at = this.#dueAt.get(watch);
+    if (at === undefined) return;
+    this.#dueAt.delete(watch);
+    const together = this.#due.get(at);
+    together?.delete(watch);
+    if (together?.size === 0) this.#due.delete(at);
+  }
+
+  /**
+   * Removes and returns the watches that are due for a progress message, a limited number in each call. Watches that
+   * have got a message meanwhile are rescheduled.
+   */
+  over(now: Millis): readonly Watch[] {
+    if (now < this.#wakeAt) return [];
+    const looked: Watch[] = [];
+    this.#wakeAt = Number.POSITIVE_INFINITY;
+    for (const [at, together] of this.#due) {
+      if (at <= now) move(together, looked);
+      if (together.size === 0) this.#due.delete(at);
+      else this.#wakeAt = Math.min(this.#wakeAt, at);
+    }
+    for (const watch of looked) this.#dueAt.delete(watch);
+    return looked.filter((watch) => {
+      const isOver = now - watch.toldAt >= watch.progressMs;
+      if (!isOver) this.begin(watch);
+      return isOver;
+    });
+  }
+}
+
+/** Moves watches from `from` to `to`, until `to` has `LOOKS_PER_TURN` of them. */
+function move(from: Set<Watch>, to: Watch[]): void {
+  for (const watch of from) {
+    if (to.length >= LOOKS_PER_TURN) return;
+    from.delete(watch);
+    to.push(watch);
+  }
+}

@@ -1,0 +1,40 @@
+/** Creates the clients of a plan. */
+import type { RandomSource } from '../kernel/random.ts';
+import type { LockBook } from '../laws/locks.ts';
+import { hireCrew } from '../workload/all-clients.ts';
+import type { AllClients } from '../workload/all-clients.ts';
+import type { Recording } from '../workload/recorded-caller.ts';
+import type { ClientWorld } from '../workload/simulated-client.ts';
+import { aheadMs } from './clock-grace.ts';
+import type { Plan } from './plan.ts';
+import { hostsOf } from './settings.ts';
+
+/** The longest timeout that the simulated clients give to an ordinary request. */
+export const ANSWER_MS_MAX = 5_000;
+
+export interface Employer extends ClientWorld {
+  readonly random: RandomSource;
+}
+
+/** Creates all simulated clients of a plan. `endpoints` has the client address of every node. */
+export function crewOf(
+  plan: Plan,
+  { kernel, network, random }: Employer,
+  endpoints: readonly string[],
+  locks: LockBook,
+  recording: Recording,
+): AllClients {
+  const { clients: hosts, watchers } = hostsOf(plan);
+  const options = {
+    hosts,
+    endpoints,
+    watchers,
+    haulers: plan.haulers,
+    crowds: plan.crowds,
+    pace: { thinkMsMax: plan.thinkMsMax, timeoutsMs: [200, 400, 1_500, ANSWER_MS_MAX] },
+    aheadMs: (fromMs: number, toMs: number) => aheadMs(plan, fromMs, toMs),
+    levels: plan.readLevels,
+    locks: plan.locks ? locks : null,
+  };
+  return hireCrew({ kernel, network }, random, options, recording);
+}

@@ -1,0 +1,33 @@
+import type { Recording } from './recorded-caller.ts';
+
+/** Starts and stops the main loop of a simulated client. At most one loop runs; it must return once `isOn` is false. */
+export class ClientLoop {
+  readonly #recording: Recording;
+  readonly #run: () => Promise<void>;
+  #isOn = false;
+  #isBusy = false;
+
+  constructor(recording: Recording, run: () => Promise<void>) {
+    this.#recording = recording;
+    this.#run = run;
+  }
+
+  get isOn(): boolean {
+    return this.#isOn;
+  }
+
+  begin(): void {
+    this.#isOn = true;
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#run()
+      .catch((error: unknown) => this.#recording.broken(error))
+      .finally(() => {
+        this.#isBusy = false;
+      });
+  }
+
+  end(): void {
+    this.#isOn = false;
+  }
+}

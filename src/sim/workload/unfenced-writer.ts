@@ -1,0 +1,125 @@
+/**
+ * A client that tries to write under a fenced prefix without holding the lock: with single writes, transactions and
+ * range deletes, with no token, a stale token or the token of another lock. It also sets and removes fences on a
+ * separate prefix, where the linearizability checkers judge which writes are permitted.
+ */
+import type { Driver } from '../../client/requests/driver.ts';
+import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation.ts';
+import { lineOf } from '../../wire/ticket-prefixes.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import type { LockBook } from '../laws/locks.ts';
+import { COUNT, GUARDED, LINE, SUM } from './guarded.ts';
+import { bytes, get, one } from './keys.ts';
+import { CALL_MS, Program } from './program.ts';
+import { RecordedCaller } from './recorded-caller.ts';
+import type { Recording } from './recorded-caller.ts';
+import { ClientLoop } from './client-loop.ts';
+
+const AWAY_MS_MAX = 1_500;
+/** The line of a second lock, which no client ever takes, so that no token is valid for it. */
+const OTHER_LINE = lineOf('lock', 'other');
+const OWN_PREFIX = bytes('h/');
+const OWN_KEY = bytes('h/a');
+/** Two nested fences that this client sets and removes. Where both cover a key, the longer prefix applies. */
+const OWN_FENCES = [
+  { prefix: OWN_PREFIX, line: OTHER_LINE },
+  { prefix: OWN_KEY, line: LINE },
+] as const;
+const BEFORE_ALL_GUARDED = bytes('e');
+
+interface UnfencedWriterParts {
+  readonly name: string;
+  readonly driver: Driver;
+  readonly book: LockBook;
+  readonly draws: RandomStream;
+  readonly recording: Recording;
+}
+
+export class UnfencedWriter {
+  readonly #book: LockBook;
+  readonly #program: Program;
+  readonly #caller: RecordedCaller;
+  readonly #draws: RandomStream;
+  readonly #shift: ClientLoop;
+
+  constructor({ name, driver, book, draws, recording }: UnfencedWriterParts) {
+    this.#book = book;
+    this.#program = new Program(driver, recording.kernel);
+    this.#caller = new RecordedCaller(`${name}t`, driver, recording);
+    this.#draws = draws;
+    this.#shift = new ClientLoop(recording, () => this.#tryAgainAndAgain());
+  }
+
+  get open(): number {
+    return this.#caller.open;
+  }
+
+  work(): void {
+    this.#shift.begin();
+  }
+
+  rest(): void {
+    this.#shift.end();
+  }
+
+  async #tryAgainAndAgain(): Promise<void> {
+    while (this.#shift.isOn) {
+      await this.#program.pause(this.#draws.below(AWAY_MS_MAX));
+      if (!this.#shift.isOn) return;
+      if (this.#draws.chance(30)) await this.#write(this.#onOwnPrefix());
+      else if (this.#book.known.isFenced) await this.#trespass();
+    }
+  }
+
+  async #trespass(): Promise<void> {
+    const { known } = this.#book;
+    const write = this.#forbidden(this.#uselessFence(known.token));
+    const operation = this.#draws.chance(40) ? this.#hidden(write) : write;
+    const what = operation === write ? `a ${write.type}` : `a ${write.type} in a transaction`;
+    if (await this.#write(operation)) this.#book.trespassed(what, known);
+  }
+
+  /** Returns whether the write was applied. */
+  async #write(operation: Operation): Promise<boolean> {
+    const answer = await this.#caller.ask({ type: 'write', operation }, CALL_MS);
+    return answer?.type === 'written' && answer.reply.type !== 'failure';
+  }
+
+  /** Draws a fence that can never be valid: a token older than `newest`, a token for another lock, or no fence. */
+  #uselessFence(newest: number): { readonly fence?: Fence } {
+    const kind = this.#draws.below(3);
+    if (kind === 0 && newest > 1) return { fence: { line: LINE, token: newest - 1 } };
+    return kind === 1 ? { fence: { line: OTHER_LINE, token: Math.max(1, newest) } } : {};
+  }
+
+  #forbidden(fence: { readonly fence?: Fence }): WriteOperation {
+    const plain = { conditions: [], returnPrevious: false, ...fence } as const;
+    switch (this.#draws.below(5)) {
+      case 0:
+        return { type: 'put', key: COUNT, value: bytes('0'), ...plain };
+      case 1:
+        return { type: 'increment', key: SUM, by: 1n, ...fence };
+      case 2:
+        return { type: 'delete', target: one('g/count'), ...plain };
+      case 3:
+        return { type: 'delete', target: GUARDED, ...plain };
+      default:
+        return { type: 'delete', target: { start: BEFORE_ALL_GUARDED, end: OWN_PREFIX }, ...plain };
+    }
+  }
+
+  /** Wraps the write in a transaction, after a read and sometimes nested, to test that fences apply there too. */
+  #hidden(write: WriteOperation): Operation {
+    const inner = { type: 'txn', when: [], do: [write], otherwise: [] } as const;
+    const step = this.#draws.chance(50) ? write : inner;
+    return { type: 'txn', when: [], do: [get('g/count'), step], otherwise: [] };
+  }
+
+  #onOwnPrefix(): Operation {
+    const kind = this.#draws.below(4);
+    const fence = this.#draws.pick(OWN_FENCES);
+    if (kind === 0) return { type: 'fenceSet', ...fence };
+    if (kind === 1) return { type: 'fenceRemove', prefix: fence.prefix };
+    return { type: 'increment', key: OWN_KEY, by: 1n };
+  }
+}

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+
+import { Calls } from '../../../../src/client/requests/calls.ts';
+import { WaitDeadline } from '../../../../src/client/coordination/wait-deadline.ts';
+import { Driver } from '../../../../src/client/requests/driver.ts';
+import { QuorateError } from '../../../../src/client/index.ts';
+
+test('an overload error that arrives late does not extend the waiting time of the caller', async () => {
+  let now = 0;
+  const platform = {
+    openSocket: () => ({ send: () => {}, close: () => {} }),
+    endOfTurn: queueMicrotask,
+    now: () => now,
+    schedule: (delayMs: number, run: () => void) => {
+      now += delayMs;
+      queueMicrotask(run);
+      return () => {};
+    },
+    random: () => 0,
+    who: () => '',
+  };
+  const options = { seeds: ['a:1'], discover: false, clusterId: null, clientName: 'test' };
+  const driver = new Driver(platform, { ...options, retry: true, sessions: true });
+  const patience = new WaitDeadline(new Calls(driver, 5_000), '~lock/jobs#', { timeoutMs: 300 });
+  const refused = patience.insist(async () => {
+    now = 250;
+    throw new QuorateError('OVERLOADED', 'busy', { details: { retryAfterMs: 100 } });
+  });
+  await expect(refused).rejects.toMatchObject({ code: 'TIMEOUT' });
+  expect(now).toBe(300);
+});

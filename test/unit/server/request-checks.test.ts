@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest';
+import type {
+  Compare,
+  KeyRange,
+  Operand,
+  Operation,
+  ReadStep,
+  ReadTxn,
+} from '../../../src/kv/contract/operation.ts';
+import { checkQuery, checkRequest } from '../../../src/server/reads/request-checks.ts';
+import { withAcknowledgement } from '../../../src/wire/acknowledged-operation.ts';
+import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
+import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+
+const INCREMENT = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
+
+function check(operation: Uint8Array, session = 0n, sequence = 0) {
+  return checkRequest({ session, sequence, operation }, DEFAULT_LIMITS);
+}
+
+test('clients may grant and end leases and sessions, but only the leader may expire them', () => {
+  const theirs: readonly Operation[] = [
+    { type: 'leaseGrant', id: 0n, ttlMs: 1_000 },
+    { type: 'leaseRenew', ids: [1n] },
+    { type: 'leaseRevoke', id: 1n },
+    { type: 'sessionOpen', ttlMs: 1_000 },
+    { type: 'sessionRenew', ids: [1n] },
+    { type: 'sessionClose', id: 1n },
+    { type: 'resolve', session: 1n, sequence: 1 },
+  ];
+  for (const operation of theirs) expect(check(encodeOperation(operation))).toBeNull();
+  for (const type of ['leaseExpire', 'sessionExpire'] as const) {
+    const expire = encodeOperation({ type, ids: [1n], term: 1 });
+    expect(check(expire)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(check(withAcknowledgement(1, expire), 1n, 2)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+  }
+});
+
+test('a request in a session has a sequence number, with or without an acknowledgement', () => {
+  expect(check(INCREMENT, 7n, 1)).toBeNull();
+  expect(check(withAcknowledgement(1, INCREMENT), 7n, 2)).toBeNull();
+  expect(check(INCREMENT, 7n, 0)).toMatchObject({ code: 'INVALID_ARGUMENT' });
+});
+
+function renewal(length: number): Uint8Array {
+  return encodeOperation({ type: 'leaseRenew', ids: Array.from({ length }, (_, id) => BigInt(id + 1)) });
+}
+
+test('a renewal of too many leases is refused, because its entry would take too long', () => {
+  expect(check(renewal(1_024))).toBeNull();
+  expect(check(renewal(1_025))).toMatchObject({ code: 'TOO_MANY_OPERATIONS' });
+});
+
+function refusalOf(txn: Partial<ReadTxn>): string | undefined {
+  return checkQuery({ type: 'txn', when: [], do: [], otherwise: [], ...txn }, DEFAULT_LIMITS)?.code;
+}
+
+function compare(target: KeyRange, operand: Operand): Compare {
+  return { target, operator: '=', operand };
+}
+
+function get(key: Uint8Array): ReadStep {
+  return { type: 'get', keys: [key] };
+}
+
+test('a read-only transaction has the same limits as a writing one', () => {
+  const key = Uint8Array.of(1);
+  const long = new Uint8Array(DEFAULT_LIMITS.keyBytesMax + 1);
+  const version = { type: 'version', number: 1 } as const;
+  const value = { type: 'value', value: new Uint8Array(DEFAULT_LIMITS.valueBytesMax + 1) } as const;
+  expect(refusalOf({ when: [compare({ start: key, end: null }, version)], do: [get(key)] })).toBeUndefined();
+  expect(refusalOf({ when: [compare({ start: new Uint8Array(), end: key }, version)] })).toBeUndefined();
+  expect(refusalOf({ when: [compare({ start: long, end: null }, version)] })).toBe('KEY_TOO_LARGE');
+  expect(refusalOf({ when: [compare({ start: key, end: null }, value)] })).toBe('VALUE_TOO_LARGE');
+  expect(refusalOf({ otherwise: [get(new Uint8Array())] })).toBe('INVALID_ARGUMENT');
+  const nested: ReadStep = { type: 'txn', when: [], do: [get(long)], otherwise: [] };
+  expect(refusalOf({ do: [nested] })).toBe('KEY_TOO_LARGE');
+  expect(refusalOf({ do: Array.from({ length: 129 }, () => get(key)) })).toBe('TOO_MANY_OPERATIONS');
+});
+
+function fence(prefix: string): Uint8Array {
+  return encodeOperation({ type: 'fenceSet', prefix: Buffer.from(prefix), line: Buffer.from('~lock/a#') });
+}
+
+test.each(['~f', '~failover/', '~failover/2026', '~backup/', '~drill/'])(
+  'the prefix %s cannot be fenced, because nodes write their records there without a token',
+  (prefix) => {
+    expect(check(fence(prefix))).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(check(fence('~mine/'))).toBeNull();
+  },
+);

@@ -1,0 +1,40 @@
+import { Socket } from 'node:net';
+
+import { expect, test } from 'vitest';
+
+import { ConnectionLimit } from '../../../src/transport/connection-limit.ts';
+import { ManualClock } from './manual-clock.ts';
+
+function from(remoteAddress: string): Socket {
+  return Object.defineProperty(new Socket(), 'remoteAddress', { value: remoteAddress });
+}
+
+test('one connection too many closes the oldest one from the address with the most connections', () => {
+  const places = new ConnectionLimit(4, new ManualClock(), 0);
+  const [a1, b1, b2, a2, b3, c1] = ['a', 'b', 'b', 'a', 'b', 'c'].map(from);
+  for (const socket of [a1, b1, b2, a2]) expect(socket && places.take(socket)).toBe(null);
+  expect(b3 && places.take(b3)).toBe(b1);
+  expect(c1 && places.take(c1)).toBe(a1);
+  expect(places.all()).toEqual([b2, a2, b3, c1]);
+});
+
+test('for some time, a connection can only lose its place to an address with fewer connections', () => {
+  const clock = new ManualClock();
+  const places = new ConnectionLimit(2, clock, 1_000);
+  const [a1, a2, a3, b1, a4] = [from('a'), from('a'), from('a'), from('b'), from('a')];
+  places.take(a1);
+  places.take(a2);
+  expect(places.take(a3)).toBe(a3);
+  expect(places.take(b1)).toBe(a1);
+  clock.advance(1_000);
+  expect(places.take(a4)).toBe(a2);
+});
+
+test('a connection has one place, and releases it once', () => {
+  const places = new ConnectionLimit(4, new ManualClock(), 0);
+  const socket = from('a');
+  places.take(socket);
+  places.take(socket);
+  expect(places.size).toBe(1);
+  expect([places.free(socket), places.free(socket), places.size]).toEqual([true, false, 0]);
+});
