@@ -16,7 +16,7 @@ import { PacedSocket } from './grpc/paced-socket.ts';
 import { refuse, serveGrpc } from './grpc/server.ts';
 import { etcdError } from './contract/status.ts';
 import { Links } from './link/links.ts';
-import { type TurnClock, Turns } from './link/turns.ts';
+import { type TurnHost, Turns } from './link/turns.ts';
 import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
 import { OpenCall } from './open-call.ts';
 import type { Admit, EtcdNode, Sender } from './contract/node.ts';
@@ -39,9 +39,9 @@ export class EtcdAdapter {
   readonly #links: Links;
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
 
-  constructor(node: EtcdNode, clock: TurnClock, requestBytesMax: number) {
+  constructor(node: EtcdNode, host: TurnHost, requestBytesMax: number) {
     this.#node = node;
-    this.#turns = new Turns(clock);
+    this.#turns = new Turns(host);
     this.#links = new Links(this.#turns);
     this.#requestBytesMax = requestBytesMax;
     this.#server = createServer({

@@ -7,7 +7,7 @@ import { Duplex } from 'node:stream';
 import { hideSlashes } from './authority.ts';
 
 /** A piece ends with the frame that reaches one of these limits. A call has two frames or more. */
-const PIECE_FRAMES = 32;
+const PIECE_FRAMES = 16;
 const PIECE_BYTES = 16 * 1024;
 
 /** So many bytes may wait in the socket although HTTP/2 was told that they are sent. */

@@ -33,7 +33,7 @@ const ID_MAX = 2 ** 32 - 1;
 const SHARED_FRAME_BYTES = 256 * 1024;
 
 /** Passing on this many answers is one piece of work for `turn`. */
-const ANSWERS_PER_PIECE = 32;
+const ANSWERS_PER_PIECE = 8;
 
 export class NodeLink {
   readonly socket: LocalSocket;

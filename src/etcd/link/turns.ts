@@ -4,25 +4,30 @@
  * get one piece each in rotation.
  */
 
-export interface TurnClock {
+export interface TurnHost {
   /** Returns milliseconds of a monotonic clock. */
   now(): number;
   /** Runs the task after all events that have already arrived. */
   endOfTurn(task: () => void): unknown;
+  /** Returns true while several callers use the node. */
+  isShared(): boolean;
 }
 
-/** The time that the adapter may use in one turn. The piece that begins last may exceed it. */
-const TURN_MS = 2;
+/**
+ * The time that the adapter may use in one turn; the piece that begins last may exceed it. Long turns make larger
+ * entries and packets, which cost less for each call. Short turns delay other callers less.
+ */
+const TURN_MS = { alone: 8, shared: 1 };
 
 export class Turns {
-  readonly #clock: TurnClock;
+  readonly #host: TurnHost;
   /** When the first piece of this turn began; null before that. */
   #beganAt: number | null = null;
   /** The waiting pieces by caller. The caller that is served next comes first. */
   readonly #waiting = new Map<string, Set<() => void>>();
 
-  constructor(clock: TurnClock) {
-    this.#clock = clock;
+  constructor(host: TurnHost) {
+    this.#host = host;
   }
 
   /** Resolves when the caller's next piece of work may begin. */
@@ -34,12 +39,12 @@ export class Turns {
   }
 
   #hasTime(): boolean {
-    const now = this.#clock.now();
+    const now = this.#host.now();
     if (this.#beganAt === null) {
       this.#beganAt = now;
-      this.#clock.endOfTurn(() => void this.#nextTurn());
+      this.#host.endOfTurn(() => void this.#nextTurn());
     }
-    return now - this.#beganAt < TURN_MS;
+    return now - this.#beganAt < (this.#host.isShared() ? TURN_MS.shared : TURN_MS.alone);
   }
 
   async #nextTurn(): Promise<void> {

@@ -90,6 +90,11 @@ export class ClientPort {
     return this.#clients.size;
   }
 
+  /** True while several callers use the node. */
+  get isShared(): boolean {
+    return this.#intake.isShared;
+  }
+
   get invalidFrames(): number {
     return this.#invalidFrames;
   }

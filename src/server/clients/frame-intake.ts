@@ -12,7 +12,10 @@ import type { FrameLimits } from '../../wire/frame.ts';
 import type { OpenFrame } from '../../wire/open-frame.ts';
 import type { HostClock } from '../contract/host.ts';
 
-/** The limits of a turn, in elements of frames. Reading one takes about 0.2 µs, and handling it as long again. */
+/**
+ * The work that `all` callers together, and `each` of them, may cause in one turn. The unit is a MessagePack value of a
+ * frame, which takes about 0.2 µs to decode and as long again to handle.
+ */
 interface Budget {
   readonly all: number;
   readonly each: number;
@@ -66,6 +69,11 @@ export class FrameIntake {
     this.#limits = limits;
     this.#endOfTurn = endOfTurn;
     this.#weights = weights;
+  }
+
+  /** True while several callers use the node. */
+  get isShared(): boolean {
+    return this.#budget === SHARED;
   }
 
   receive(source: FrameSource, data: Uint8Array): void {

@@ -20,6 +20,8 @@ export interface EtcdOwner {
   readonly clock: HostClock;
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
+  /** Returns true while several callers use the node. */
+  readonly isShared: () => boolean;
   status(): NodeStatus;
 }
 
@@ -81,7 +83,8 @@ export class EtcdPort implements EtcdNode {
 
   async #open(): Promise<EtcdAdapter> {
     const { EtcdAdapter: Adapter } = await import('../../etcd/index.ts');
-    return new Adapter(this, this.#owner.clock, this.#owner.requestBytesMax);
+    const { clock, isShared, requestBytesMax } = this.#owner;
+    return new Adapter(this, { now: clock.now, endOfTurn: clock.endOfTurn, isShared }, requestBytesMax);
   }
 
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {

@@ -105,6 +105,7 @@ export class RunningNode {
       askedBy: (...from) => this.#http.askedBy(...from),
       logIn: host.logIn,
       clock: host.clock,
+      isShared: () => this.#clients.isShared,
       isSecure: (settings.tls ?? null) !== null,
       requestBytesMax: limits.requestBytesMax,
       status: () => this.status(),

@@ -6,7 +6,7 @@ import type { LocalSocket } from '../../../src/etcd/link/local-socket.ts';
 import { Turns } from '../../../src/etcd/link/turns.ts';
 
 test('of a proxy with calls of many callers, only the links that were used last are kept', async () => {
-  const links = new Links(new Turns({ now: () => 0, endOfTurn: () => {} }));
+  const links = new Links(new Turns({ now: () => 0, isShared: () => false, endOfTurn: () => {} }));
   const proxy = new Socket();
   const open = new Set<LocalSocket>();
   const linkOf = (caller: string): void => {

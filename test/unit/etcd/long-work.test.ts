@@ -67,6 +67,7 @@ test('when the time of a turn is used up, callers get one piece of work each in 
   let [now, turn] = [0, 0];
   const turns = new Turns({
     now: () => now,
+    isShared: () => false,
     endOfTurn: (task) =>
       setImmediate(() => {
         turn += 1;
@@ -76,7 +77,7 @@ test('when the time of a turn is used up, callers get one piece of work each in 
   const done: string[] = [];
   const work = async (caller: string): Promise<void> => {
     await turns.take(caller);
-    now += 1;
+    now += 4;
     done.push(`${caller} in turn ${turn}`);
   };
   await work('a');
