@@ -26,7 +26,7 @@ const STREAMS_MAX = 1_000;
 /** Enough for a value of the largest size. With 64 KiB each such put would wait for several round trips. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 
-/** TCP asks a silent client after this time. */
+/** The idle time before TCP keep-alive probes begin. */
 const KEEP_ALIVE_MS = 30_000;
 /** A client that takes nothing of its answers for this long is disconnected, as over WebSocket. */
 const ANSWER_TIMEOUT_MS = 300_000;
@@ -67,7 +67,7 @@ export class EtcdAdapter {
       });
     });
     socket.once('close', () => this.#sessions.delete(socket));
-    // Callers are named in the headers of calls, so connections are read in turns by their address.
+    // The caller is unknown until the headers of a call are parsed, so reading is shared by IP address.
     const address = `address:${socket.remoteAddress}`;
     this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(address)));
   }

@@ -29,7 +29,7 @@ export interface Place {
 
 export type Found = Draft<MessageOf<typeof KeyValue>>;
 
-/** Returns the place of the lease, and its value, which is another one if the lease had the place before. */
+/** Joins the line. If the lease already has a place in it, returns that place and its stored value. */
 export async function enter(
   { name, lease: given, value }: { readonly name: Bytes; readonly lease: bigint; readonly value: Bytes },
   call: Call,

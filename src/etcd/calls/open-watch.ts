@@ -147,7 +147,7 @@ export class OpenWatch {
     void this.#stream.send(revision, response).then(() => this.#taken(bytes));
   }
 
-  /** A response has all events of a revision. So the node must send the rest before the client can take them. */
+  /** Buffers a part of a revision. Its credit is returned at once, or the node would never send the rest. */
   #keepPart(events: readonly WatchEvent[], bytes: number): void {
     for (const event of events) this.#parts.push(eventOf(event));
     this.#release.push(this.#stream.call.link.socket.gather(bytes + RECORD_BYTES * events.length));
@@ -190,7 +190,7 @@ export class OpenWatch {
   }
 }
 
-/** Answers the creation of a watch that does not exist then. */
+/** Returns the response that refuses to create a watch. */
 export function refusal(reason: string): Draft<WatchResponse> {
   return { watch_id: NO_WATCH, created: true, canceled: true, cancel_reason: reason };
 }

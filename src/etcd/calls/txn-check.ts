@@ -3,7 +3,7 @@ import type { RequestOp, TxnRequest } from '../schema/kv.ts';
 import { type EtcdError, etcdError } from '../contract/status.ts';
 import { checkPut } from './kv.ts';
 
-/** For each list. A nested transaction has what the list around it leaves. */
+/** The most operations in one list. A nested transaction may use only what its parent has left. */
 const OPERATIONS_MAX = 128;
 
 /** Returns why etcd refuses the transaction, or null. */

@@ -12,7 +12,7 @@ import { NO_WATCH, OpenWatch, refusal, type WatchStream } from './open-watch.ts'
 
 type Send = (response: Draft<WatchResponse>) => Promise<void>;
 
-/** Clients that do not ask for a leader create their watches again at once, without end. */
+/** The delay before a stream fails for lack of a leader. Without it, clients would retry in a tight loop. */
 const LEADERLESS_MS = 1_000;
 
 /** Serves the stream until the client cancels the call, or the node cannot continue. */
@@ -49,6 +49,7 @@ class Watches implements WatchStream {
   readonly #send: Send;
   readonly #open = new Map<number, OpenWatch>();
   #nextId = 0;
+  #isClosed = false;
   /** Resolves when all creations so far are answered. */
   #answered: Promise<unknown> = Promise.resolve();
   /** The node cannot continue. */
@@ -102,6 +103,7 @@ class Watches implements WatchStream {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const each of this.#open.values()) each.close();
     this.#open.clear();
   }
@@ -118,12 +120,14 @@ class Watches implements WatchStream {
     if (wantedId !== 0 && this.#open.has(wantedId))
       return await this.#refuse('mvcc: duplicate watch ID provided on the WatchStream');
     const from = now === null ? start : (await now) + 1;
+    // The stream may have ended while this request waited, and then nothing would cancel the watch.
+    if (this.#isClosed) return;
     const created = new OpenWatch(wantedId === 0 ? this.#freeId() : wantedId, request, this);
     this.#open.set(created.id, created);
     this.#answered = Promise.all([this.#answered, created.open(range, from)]);
   }
 
-  /** While a watch is behind, further requests have no answer of their own. */
+  /** Requests for progress that arrive while one is pending share its answer. */
   async #askProgress(): Promise<void> {
     await this.#answered;
     if (this.#isAsked) return;

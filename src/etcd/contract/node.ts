@@ -52,7 +52,7 @@ export interface ClusterActions {
   observe(method: string): void;
   /** Throws if the caller lacks the right `all`. Called first, so that no other error hides a refusal. */
   administer(operation: 'compact' | 'members' | 'transfer'): void;
-  /** Only on the leader, as the next two. */
+  /** `transfer`, `addMember` and `removeMember` work only on the leader. */
   transfer(to: string): Promise<void>;
   addMember(name: string): Promise<void>;
   removeMember(name: string): Promise<void>;

@@ -4,13 +4,11 @@ import { DEPTH_MAX, FIELDS_MAX, MalformedMessage, TooManyFields } from '../proto
 import type { Json } from '../protobuf/types.ts';
 
 const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA] = Buffer.from('"\\[]{},');
-/** No number above this one is exact in `JSON.parse`. Ids of leases are larger. */
-const DIGITS_EXACT = 15;
-const LONG_NUMBER = new RegExp(
-  String.raw`"[^"\\]*(?:\\.[^"\\]*)*"|-?\d{${DIGITS_EXACT + 1},}(?![\d.eE])`,
-  'gsu',
-);
-const HAS_LONG_NUMBER = new RegExp(String.raw`[\s:[,]-?\d{${DIGITS_EXACT + 1}}`, 'u');
+/** Whole numbers of 16 digits or more may not be exact in `JSON.parse`. Ids of leases are such numbers. */
+const LONG_NUMBER = /^-?\d{16,}$/u;
+const HAS_LONG_NUMBER = /[\s:[,]-?\d{16}/u;
+/** Matches each token completely, so that no character is read twice. */
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/gsu;
 
 interface Bounds {
   /** The largest size of an object. */
@@ -114,7 +112,7 @@ function isSpace(byte: number): boolean {
 /** Returns long numbers as strings, because they would lose their last digits. */
 function parse(text: string): Json {
   const exact = HAS_LONG_NUMBER.test(text)
-    ? text.replaceAll(LONG_NUMBER, (found) => (found.startsWith('"') ? found : `"${found}"`))
+    ? text.replaceAll(STRING_OR_NUMBER, (token) => (LONG_NUMBER.test(token) ? `"${token}"` : token))
     : text;
   try {
     const json: Json = JSON.parse(exact);

@@ -68,7 +68,7 @@ export async function serveJson(
 /** Ends the limit for the silence of a connection, because a watch sends nothing while nothing happens. */
 function stayOpen(request: IncomingMessage): void {
   const { socket } = request;
-  // The listener limits the time until then, and sets another limit at that moment.
+  // The listener sets its own timeout when the body ends, so the timeout is cleared after that.
   if (request.complete) socket.setTimeout(0);
   else request.once('end', () => socket.setTimeout(0));
 }

@@ -12,36 +12,52 @@ export function withPrefix(data: Uint8Array, messageBytes: number = data.length 
   return data;
 }
 
-/** Collects the chunks of a stream, and returns the messages in them. */
+/** The most bytes of messages that may wait in one stream behind the largest one. Copying them takes some 10 ms. */
+const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+/**
+ * Collects the chunks of a stream, and returns the messages in them. Chunks are copied into one buffer: in a list, each
+ * chunk of one byte would keep a whole packet in memory.
+ */
 class Messages {
   readonly #bytesMax: number;
-  #chunks: Uint8Array[] = [];
-  /** In bytes, of everything that was not returned. */
+  /** Begins with the bytes that were not returned yet. The rest is free. */
+  #buffer: Uint8Array = NO_BYTES;
+  /** The number of bytes that were not returned yet. */
   length = 0;
-  /** The size of the next message with its prefix; at first only that of the prefix. */
-  #wanted = PREFIX_BYTES;
+  #isOverfull = false;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
   push(chunk: Uint8Array): void {
-    this.#chunks.push(chunk);
-    this.length += chunk.length;
+    const length = this.length + chunk.length;
+    this.#isOverfull ||= length > this.#bytesMax + BACKLOG_BYTES_MAX;
+    if (this.#isOverfull) return;
+    if (this.length === 0) {
+      this.#buffer = chunk;
+    } else {
+      if (length > this.#buffer.length) {
+        const larger = Buffer.allocUnsafe(2 * length);
+        larger.set(this.#buffer.subarray(0, this.length));
+        this.#buffer = larger;
+      }
+      this.#buffer.set(chunk, this.length);
+    }
+    this.length = length;
   }
 
   /** Returns null if no further message is complete. Throws `EtcdError`. */
   next(): Uint8Array | null {
-    if (this.length < this.#wanted) return null;
-    const [first = new Uint8Array(0)] = this.#chunks;
-    const data = this.#chunks.length === 1 ? first : Buffer.concat(this.#chunks);
-    this.#wanted = PREFIX_BYTES + bodyBytes(data, this.#bytesMax);
-    this.#chunks = [data];
-    if (data.length < this.#wanted) return null;
-    const message = data.subarray(PREFIX_BYTES, this.#wanted);
-    this.#chunks = [data.subarray(this.#wanted)];
-    this.length -= this.#wanted;
-    this.#wanted = PREFIX_BYTES;
+    if (this.#isOverfull) throw etcdError('tooManyRequests');
+    if (this.length < PREFIX_BYTES) return null;
+    const end = PREFIX_BYTES + bodyBytes(this.#buffer, this.#bytesMax);
+    if (this.length < end) return null;
+    const message = this.#buffer.subarray(PREFIX_BYTES, end);
+    this.length -= end;
+    this.#buffer = this.length === 0 ? NO_BYTES : this.#buffer.subarray(end);
     return message;
   }
 
@@ -51,7 +67,7 @@ class Messages {
   }
 }
 
-/** Gets the bytes that were received and not used yet. */
+/** Reports how many received bytes are still buffered. */
 type Held = (bytes: number) => void;
 
 /** Returns the messages of a request as they arrive. Throws `EtcdError`. */

@@ -10,7 +10,7 @@ import { hideSlashes } from './authority.ts';
 const PIECE_FRAMES = 16;
 const PIECE_BYTES = 16 * 1024;
 
-/** So many bytes may wait in the socket although HTTP/2 was told that they are sent. */
+/** Up to this many unsent bytes, a write is reported as done at once. Beyond that, HTTP/2 waits for the socket. */
 const HELD_BYTES_MAX = 32 * 1024;
 
 /** From RFC 9113, sections 3.4, 4.1, 4.2 and 6.2. */
@@ -79,8 +79,8 @@ export class PacedSocket extends Duplex {
   }
 
   /**
-   * HTTP/2 writes the status of a call two turns after its response. Both are sent together, because a client can use
-   * neither alone, and each packet costs both sides as much as several calls.
+   * HTTP/2 writes the status of a call two turns after its response. The response is held back so that both
+   * share one packet, because a packet costs as much processor time as several calls.
    */
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const socket = this.#socket;

@@ -33,7 +33,11 @@ export async function serveGrpc(
         throw new EtcdError(GRPC.UNIMPLEMENTED, 'unknown method');
       case 'unary': {
         const request = await messageIn(stream, requestBytesMax, () => call.link.socket.request());
-        return finish(stream, OK, { parts: await method.answer(BINARY, request, call), call });
+        const parts = await method.answer(BINARY, request, call);
+        const [data] = parts;
+        if (data !== undefined && parts.length === 1) return finish(stream, OK, { data, call });
+        await write(stream, parts, call);
+        return finish(stream, OK);
       }
       case 'stream':
         await method.serve(
@@ -79,7 +83,6 @@ function begin(stream: ServerHttp2Stream): void {
 
 async function write(stream: ServerHttp2Stream, parts: Parts, { link }: Call): Promise<void> {
   begin(stream);
-  if (stream.destroyed || stream.writableEnded) return;
   await link.socket.writeTo(stream, parts);
 }
 
@@ -94,7 +97,7 @@ const OK: Status = { code: GRPC.OK, message: '' };
 function finish(
   stream: ServerHttp2Stream,
   { code, message }: Status,
-  last?: { readonly parts: Parts; readonly call: Call },
+  last?: { readonly data: Uint8Array; readonly call: Call },
 ): void {
   // The client has gone, or the call was refused meanwhile.
   if (stream.destroyed || stream.writableEnded) return;
@@ -112,10 +115,8 @@ function finish(
     // The client may still have the stream of its requests open.
     if (last === undefined && !stream.readableEnded) setImmediate(() => stream.close());
   });
-  if (last === undefined) return void stream.end();
-  stream.once('close', last.call.link.socket.hold(lengthOf(last.parts)));
-  for (const part of last.parts.slice(0, -1)) stream.write(part);
-  stream.end(last.parts.at(-1));
+  if (last !== undefined) stream.once('close', last.call.link.socket.hold(last.data.length));
+  stream.end(last?.data);
 }
 
 /** Some clients do not decode the message. So only what a header cannot contain is encoded. */

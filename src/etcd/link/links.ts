@@ -41,7 +41,7 @@ export class Links {
     if (links.size >= LINKS_MAX) closeIdle(links);
     const link = new NodeLink(connect, () => this.#turns.take(caller));
     links.set(sender, link);
-    // The answers that the client has not taken are freed only with its connection.
+    // When the node drops the link, the TCP connection is closed too: only that frees the unread answers.
     link.socket.once('terminated', () => socket.destroy());
     link.socket.once('close', () => {
       if (links.get(sender) === link) links.delete(sender);

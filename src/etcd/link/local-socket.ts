@@ -18,13 +18,15 @@ interface Events {
  */
 export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   readonly isLocal = true;
-  readonly #received: (frame: Uint8Array) => void;
+  readonly #received: (frame: Uint8Array) => Promise<void>;
+  /** For each stream, resolves when all answers so far were passed to it. */
+  readonly #written = new WeakMap<Writable, Promise<void>>();
   #heldBytes = 0;
   #unfinishedBytes = 0;
   #isClosed = false;
 
-  /** `received` gets the frames of the node. */
-  constructor(received: (frame: Uint8Array) => void) {
+  /** `received` gets the frames of the node. A frame counts as an unread answer until its promise resolves. */
+  constructor(received: (frame: Uint8Array) => Promise<void>) {
     super();
     this.#received = received;
   }
@@ -46,22 +48,33 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   hold(bytes: number): () => void {
     this.#heldBytes += bytes;
     this.emit('buffered');
-    return () => {
-      this.#heldBytes -= bytes;
-      this.emit('buffered');
-    };
+    return () => this.#release(bytes);
   }
 
-  /** Writes an answer to the etcd client. Resolves when the client has taken it; until then its parts are counted. */
+  #release(bytes: number): void {
+    this.#heldBytes -= bytes;
+    this.emit('buffered');
+  }
+
+  /**
+   * Writes an answer to the etcd client, behind earlier answers to the same stream. Resolves when the client has taken
+   * it; until then it is counted. Parts are written one at a time, because HTTP/2 copies all that it has in one turn.
+   */
   async writeTo(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
-    const written = parts.map(async (part) => {
-      const release = this.hold(part.length);
-      await new Promise((resolve) => {
-        stream.write(part, resolve);
-      });
-      release();
-    });
-    await Promise.all(written);
+    const held = parts.map((part) => ({ part, release: this.hold(part.length) }));
+    const previous = this.#written.get(stream);
+    let taken = Promise.resolve();
+    const writeAll = async (): Promise<void> => {
+      await previous;
+      for (const { part, release } of held) {
+        await taken;
+        taken = write(stream, part).then(release);
+      }
+    };
+    const written = writeAll();
+    this.#written.set(stream, written);
+    await written;
+    await taken;
   }
 
   /**
@@ -90,7 +103,10 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
 
   send(frame: Uint8Array, sent?: () => void): void {
     if (this.#isClosed) return;
-    this.#received(frame);
+    // There is no event `buffered` here: on that event the node would send the same messages again.
+    this.#heldBytes += frame.length;
+    // A rejection is a broken invariant, and ends the process.
+    void this.#received(frame).then(() => this.#release(frame.length));
     if (sent !== undefined) queueMicrotask(sent);
   }
 
@@ -106,7 +122,15 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
     this.emit('terminated');
   }
 
-  /** Requests are few and complete, so the node's limit for requests in flight is enough. */
+  /** Does nothing: the node's limit for requests in flight is the only backpressure here. */
   pause(): void {}
   resume(): void {}
+}
+
+/** Resolves when the stream has sent the data, or will never send it. */
+async function write(stream: Writable, data: Uint8Array): Promise<void> {
+  if (stream.destroyed || stream.writableEnded) return;
+  await new Promise((resolve) => {
+    stream.write(data, resolve);
+  });
 }

@@ -29,7 +29,7 @@ interface Open {
 }
 
 const ID_MAX = 2 ** 32 - 1;
-/** A frame may contain the largest request and half a MiB more. */
+/** Above this size the outbox is sent at once. A frame may exceed the largest request only by half a MiB. */
 const SHARED_FRAME_BYTES = 256 * 1024;
 
 /** Passing on this many answers is one piece of work for `turn`. */
@@ -54,9 +54,9 @@ export class NodeLink {
   /** `accept` passes the socket to the node. */
   constructor(accept: (socket: LocalSocket) => void, turn: () => Promise<void>) {
     this.turn = turn;
-    this.socket = new LocalSocket((frame) => {
-      const release = this.socket.hold(frame.length);
-      this.#delivered = this.#delivered.then(() => this.#received(frame)).then(release);
+    this.socket = new LocalSocket(async (frame) => {
+      this.#delivered = this.#delivered.then(() => this.#received(frame));
+      await this.#delivered;
     });
     this.socket.on('close', () => {
       const reason = new QuorateError('UNAVAILABLE', 'the node has closed the connection');
@@ -121,7 +121,7 @@ export class NodeLink {
     if (this.#open.delete(id)) this.#send({ type: 'cancel', id });
   }
 
-  /** Returns another connection of the same caller, for what must be done when this one is closed. */
+  /** Opens a new link for the same caller, for clean-up that must run even if this link is closed. */
   another(): NodeLink {
     return new NodeLink(this.#accept, this.turn);
   }

@@ -1,4 +1,5 @@
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -23,4 +24,14 @@ test('messages arrive whole, wherever the connection divides them', async () => 
       expect(received.map((each) => [...each])).toEqual(messages.map((each) => [...each]));
     }),
   );
+});
+
+test('a stream ends if its client sends much more than is served', async () => {
+  const stream = new PassThrough();
+  const messages = messagesIn(stream, 1_000);
+  stream.write(new Uint8Array(PREFIX_BYTES));
+  await messages.next();
+  stream.write(new Uint8Array(17 * 1024 * 1024));
+  await setImmediate();
+  await expect(messages.next()).rejects.toThrow('too many requests');
 });

@@ -1,3 +1,5 @@
+import { Readable } from 'node:stream';
+
 import { expect, test } from 'vitest';
 
 import { sortedInSteps } from '../../../src/etcd/calls/long-lists.ts';
@@ -52,15 +54,16 @@ test('a transaction that is nested a thousand times is refused', () => {
   expect(() => TxnRequest.decode(TxnRequest.encode(nested))).toThrow(TooManyFields);
 });
 
+function messagesIn(text: string): AsyncGenerator {
+  const body = Readable.from([Buffer.from(text)]);
+  return jsonMessagesIn(body, { bytesMax: 1_000_000, held: () => {}, turn: async () => {} });
+}
+
 test.each([
   ['too many fields', `{"compare":[${'{},'.repeat(20_000)}{}]}`],
   ['too many levels', `${'{"a":'.repeat(100)}1${'}'.repeat(100)}`],
 ])('JSON with %s is refused before it is parsed', async (_what, text) => {
-  const body = (async function* () {
-    yield Buffer.from(text);
-  })();
-  const messages = jsonMessagesIn(body, { bytesMax: 1_000_000, held: () => {}, turn: async () => {} });
-  await expect(messages.next()).rejects.toThrow(TooManyFields);
+  await expect(messagesIn(text).next()).rejects.toThrow(TooManyFields);
 });
 
 test('when the time of a turn is used up, callers get one piece of work each in rotation', async () => {
@@ -91,4 +94,10 @@ test('when the time of a turn is used up, callers get one piece of work each in 
     'a in turn 2',
     'a in turn 2',
   ]);
+});
+
+test('long numbers in JSON keep their digits, and one of 300,000 digits is read at once', async () => {
+  const text = `{"id":-9223372036854775807,"part":0.1234567890123456,"long":${'1'.repeat(300_000)}.0}`;
+  const { value } = await messagesIn(text).next();
+  expect(value).toEqual({ id: '-9223372036854775807', part: 0.1234567890123456, long: Infinity });
 });

@@ -1,6 +1,9 @@
-import { expect, test } from 'vitest';
+import { Writable } from 'node:stream';
 
-import { LocalSocket } from '../../../src/etcd/link/local-socket.ts';
+import { expect, test, vi } from 'vitest';
+
+import type { LocalSocket } from '../../../src/etcd/link/local-socket.ts';
+import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
@@ -11,6 +14,9 @@ const MIB = 1024 * 1024;
 /** An etcd client of a node in which clients may use this much memory. */
 function clientWithin(bytesMax: number): {
   readonly socket: LocalSocket;
+  readonly port: ClientPort;
+  /** The number of frames that have reached the adapter. */
+  readonly frames: () => number;
   readonly events: readonly LoopEvent[];
   readonly terminated: () => boolean;
 } {
@@ -22,13 +28,17 @@ function clientWithin(bytesMax: number): {
     clock: { endOfTurn: () => () => {} },
     memory: clientMemory(bytesMax),
   });
-  const socket = new LocalSocket(() => {});
+  const { socket } = new NodeLink(
+    () => {},
+    async () => {},
+  );
+  const sent = vi.spyOn(socket, 'send');
   let isTerminated = false;
   socket.once('terminated', () => {
     isTerminated = true;
   });
   port.accept(socket, 'address:10.0.0.1');
-  return { socket, events, terminated: () => isTerminated };
+  return { socket, port, frames: () => sent.mock.calls.length, events, terminated: () => isTerminated };
 }
 
 test('reads of a client wait while it has not taken its answers', () => {
@@ -54,4 +64,38 @@ test('a client whose incomplete requests use too much memory is disconnected', (
   expect(terminated()).toBe(false);
   requests[0]?.(3 * MIB);
   expect(terminated()).toBe(true);
+});
+
+test('what the node has kept back for a slow client is sent once when the client has caught up', () => {
+  const { socket, port, frames } = clientWithin(64 * MIB);
+  const taken = socket.hold(2 * MIB);
+  port.send(1, { type: 'progress', id: 1, revision: 7 });
+  port.flush();
+  expect(frames()).toBe(0);
+  taken();
+  expect(frames()).toBe(1);
+});
+
+test('the parts of a long answer are written one at a time, and later answers wait behind them', async () => {
+  const { socket } = clientWithin(64 * MIB);
+  const seen: string[] = [];
+  const stream = new Writable({
+    write(chunk, _encoding, done) {
+      seen.push(`${String(chunk)} with ${stream.writableLength} waiting`);
+      setImmediate(done);
+    },
+  });
+  const long = socket.writeTo(stream, [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')]);
+  const short = socket.writeTo(stream, [Buffer.from('d')]);
+  expect(socket.bufferedAmount).toBe(4);
+  await Promise.all([long, short]);
+  expect(seen).toEqual(['a', 'b', 'c', 'd'].map((each) => `${each} with 1 waiting`));
+  expect(socket.bufferedAmount).toBe(0);
+});
+
+test('an answer to a stream that has ended is dropped', async () => {
+  const { socket } = clientWithin(64 * MIB);
+  const stream = new Writable({ write: () => {} }).end('never taken');
+  await socket.writeTo(stream, [Buffer.from('late')]);
+  expect([stream.errored, socket.bufferedAmount]).toEqual([null, 0]);
 });

@@ -1,0 +1,56 @@
+import { setImmediate } from 'node:timers/promises';
+
+import { expect, test } from 'vitest';
+
+import { watch } from '../../../src/etcd/calls/watch.ts';
+import type { Call } from '../../../src/etcd/contract/call.ts';
+import { NodeLink } from '../../../src/etcd/link/node-link.ts';
+import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
+import { Deferred } from '../../../src/server/contract/deferred.ts';
+
+async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
+  for (let count = 0; count < 20; count += 1)
+    yield WatchRequest.fromJson({ create_request: { key: 'YQ==' } });
+  throw new Error('malformed');
+}
+
+test('requests that wait when their stream ends create no watches', async () => {
+  const answered = new Deferred<void>();
+  const link = new NodeLink(
+    () => {},
+    async () => {},
+  );
+  // The node answers the reads of the current revision only after the stream has ended.
+  link.read = async () => {
+    await answered.promise;
+    return {
+      type: 'answer',
+      id: 1,
+      revision: 1,
+      term: 1,
+      level: 'linearizable',
+      ageMs: 0,
+      result: { type: 'get', records: [] },
+    };
+  };
+  await expect(watch(requestAndFailure(), async () => {}, callOver(link))).rejects.toThrow('malformed');
+  answered.resolve();
+  await setImmediate();
+  expect(link.isIdle).toBe(true);
+});
+
+function unused(): never {
+  return expect.unreachable();
+}
+
+function callOver(link: NodeLink): Call {
+  const node = { identity: unused, cluster: unused, memberNumber: unused, needsCredentials: false };
+  return {
+    link,
+    node,
+    actions: unused,
+    requiresLeader: false,
+    timeoutMs: 1_000,
+    signal: new AbortController().signal,
+  };
+}
