@@ -58,8 +58,39 @@ function mutated(random, value) {
   }
 }
 
-/** @param {Random} random @param {Uint8Array} bytes */
-function damaged(random, bytes) {
+/** Values that replace fields in the JSON of etcd. Texts are numbers, or bytes in base64. */
+const JSON_VALUES = [
+  0,
+  1,
+  -1,
+  2,
+  0.5,
+  2 ** 31,
+  '9223372036854775807',
+  '-9223372036854775808',
+  true,
+  null,
+  '',
+  'AA==',
+  '/w==',
+  'AAAA'.repeat(LONG),
+  [],
+  {},
+];
+
+/** Descends to a random field, and replaces or repeats it. @param {Random} random @param {unknown} value @returns {unknown} */
+export function mutatedJson(random, value) {
+  const fields = typeof value === 'object' && value !== null ? Object.entries(value) : [];
+  if (fields.length === 0 || random.below(10) === 0) return random.of(JSON_VALUES);
+  const [name, field] = random.of(fields);
+  if (!Array.isArray(value)) return { ...Object.fromEntries(fields), [name]: mutatedJson(random, field) };
+  return random.below(3) === 0
+    ? Array(random.below(200)).fill(field)
+    : value.with(Number(name), mutatedJson(random, field));
+}
+
+/** Cuts the bytes short, or changes one. @param {Random} random @param {Uint8Array} bytes */
+export function damaged(random, bytes) {
   const copy = Buffer.from(bytes);
   const place = random.below(copy.length);
   if (random.below(2) === 0) return copy.subarray(0, place);
