@@ -20,10 +20,20 @@ const SERVICE_PAGE = 'cluster/systemd/README.md';
 const TEN_LINES = 'Try it in ten lines';
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
+const SCHEDULED_BACKUP = 'quorate-2026-12-22T10-36-46-123Z.snapshot';
 const NEEDS_LINUX = 'only Linux has a loopback address for each machine';
 /** Not a guarantee, only a timeout: the test starts some sixty processes, one after the other. */
 const TIMEOUT_MS = 600_000;
 const PATIENT = { timeoutMs: 30_000 };
+
+interface Choices {
+  /** The only block to run, counted from 0. */
+  readonly step?: number;
+  /** The address that takes the place of n3. */
+  readonly node?: string;
+  /** Replaces the example values of a block. */
+  readonly adapt?: (code: string) => string;
+}
 
 /** A reader of the page, who remembers which commands were used. */
 class Operator {
@@ -38,13 +48,13 @@ class Operator {
     this.site = site;
   }
 
-  /** Runs the blocks below a heading, or the one at `step`, for n3 or another `node`. Returns their output. */
-  async follow(heading: string, { step, node = N3 }: { step?: number; node?: string } = {}): Promise<string> {
+  /** Runs the blocks below a heading, and returns their output. */
+  async follow(heading: string, { step, node = N3, adapt = (code) => code }: Choices = {}): Promise<string> {
     const blocks = codeBelow(PAGE, heading, 'sh').filter((_, at) => step === undefined || at === step);
     let out = '';
     for (const code of blocks) {
       // On a busy machine the doctor is right to report a slow disk or process, with exit code 7.
-      const tolerant = code.replace(/^quorate doctor/mu, '$& || [ $? = 7 ]');
+      const tolerant = adapt(code).replace(/^quorate doctor/mu, '$& || [ $? = 7 ]');
       out += await this.site.type(tolerant.replaceAll(`root@${N3}`, `root@${node}`));
       this.unused.delete(code);
     }
@@ -175,7 +185,18 @@ async function makeRoom(operator: Operator): Promise<void> {
   const { site } = operator;
   await site.type('quorate put app/cache/a unneeded');
   expect(await operator.follow('A disk is full', { step: 0 })).toContain('var/lib/quorate');
-  expect(await operator.follow('A disk is full', { step: 1 }), 'one deleted key').toMatch(/^1\n/u);
+  expect(await operator.follow('A disk is full', { step: 1 }), 'the preview').toMatch(/^1\n.*app\/cache\/a/u);
+  expect(await operator.follow('A disk is full', { step: 2 }), 'one deleted key').toBe('1\n');
+  await undoDeletion(operator, 'app/cache/a');
+  expect(await site.type('cat value')).toBe('unneeded');
+  await operator.follow('A disk is full', { step: 3 });
+}
+
+async function undoDeletion(operator: Operator, key: string): Promise<void> {
+  const withKey = (code: string): string => code.replaceAll('app/config', key);
+  const { revision } = JSON.parse(await operator.follow('Undo a deletion', { step: 0, adapt: withKey }));
+  const adapt = (code: string): string => withKey(code).replaceAll('411', String(revision - 1));
+  await operator.follow('Undo a deletion', { step: 1, adapt });
 }
 
 async function changeCertificates(operator: Operator): Promise<void> {
@@ -202,13 +223,7 @@ async function investigate(operator: Operator): Promise<void> {
   await operator.site.newMachine('10.0.0.9');
   expect(await operator.follow('Find out what is wrong')).toMatch(/^n3\t/mu);
   expect(await operator.follow('The log of a node')).toMatch(/n\d leads/u);
-  for (const heading of [
-    'The leader changes often',
-    'States differ',
-    'Clocks',
-    'A backup is overdue',
-    'Back up',
-  ])
+  for (const heading of ['The leader changes often', 'Clocks', 'A backup is overdue', 'Back up'])
     await operator.follow(heading);
   // The leader refuses a transfer while the other nodes are behind, which they can be on a busy machine.
   await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
@@ -230,7 +245,13 @@ async function loseMajority(operator: Operator): Promise<void> {
   await operator.follow('Lose a majority', { step: 1 });
   await prepareMachine(operator, 'n2', N2);
   await prepareMachine(operator, 'n3', N3);
-  await operator.follow('Restore');
+  // The rescued file stands in for the scheduled backup of the example.
+  await site.type(`scp rescued-n1.snapshot root@10.0.0.9:/var/lib/quorate-backup/${SCHEDULED_BACKUP}`);
+  for (const step of [0, 1]) await operator.follow('Restore', { step });
+  await expect(operator.follow('Restore', { step: 3 }), 'a copy over old data').rejects.toThrow(
+    'exit code 1',
+  );
+  for (const step of [2, 3]) await operator.follow('Restore', { step });
   expect(await site.type('quorate get app/kept')).toBe('by n1');
 }
 

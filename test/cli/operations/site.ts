@@ -11,7 +11,13 @@ import { Leftovers } from '../../../scripts/support/leftovers.mjs';
 import { ROOT } from '../../tidy/repository.ts';
 import { IMITATED, NOT_RUN } from './programs.ts';
 
-const MACHINE_FOLDERS = ['home', 'etc/systemd/system', 'var/lib/quorate', 'var/log/quorate'];
+const MACHINE_FOLDERS = [
+  'home',
+  'etc/systemd/system',
+  'var/lib/quorate',
+  'var/lib/quorate-backup',
+  'var/log/quorate',
+];
 /** The loops of the page wait without a limit. Here they ask more often, and fail after two minutes. */
 const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
 
