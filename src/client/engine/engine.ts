@@ -275,8 +275,8 @@ export class Engine {
 
   #whyWaiting(request: Request, now: Millis): QuorateError {
     const links: Link[] = [...this.#connections.links()];
-    const telling = lacksSession(request) ? (this.#requests.sessions?.telling ?? null) : null;
-    if (telling !== null && links.length > 0) return failures.noSession(telling);
+    const bestError = lacksSession(request) ? (this.#requests.sessions?.bestError ?? null) : null;
+    if (bestError !== null && links.length > 0) return failures.noSession(bestError);
     const unreached = this.#whyUnreached(now);
     if (unreached !== null) return unreached;
     const leaderless = wantsLeader(request.work) && this.#connections.leader() === null;

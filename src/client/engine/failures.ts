@@ -10,7 +10,7 @@ import { isWrite } from './work.ts';
  * Ranks error codes by how much they tell a caller whose request has timed out; higher is more informative. A node's
  * report about the cluster ranks above its report about itself, and both rank above a missing answer.
  */
-const TELLING: Partial<Record<ErrorCode, number>> = {
+const RANKS: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 4,
   RECOVERING: 3,
   OVERLOADED: 3,
@@ -20,23 +20,23 @@ const TELLING: Partial<Record<ErrorCode, number>> = {
 };
 
 /** Returns the rank of an error. A code that is not in the table is a node's final answer and ranks highest. */
-function tells(error: QuorateError): number {
-  return TELLING[error.code] ?? Infinity;
+function rankOf(error: QuorateError): number {
+  return RANKS[error.code] ?? Infinity;
 }
 
 /** Returns the more informative of two errors; the newer error if they rank equally. */
-export function moreTelling(older: QuorateError | null, newer: QuorateError): QuorateError {
-  return older !== null && tells(older) > tells(newer) ? older : newer;
+export function betterError(older: QuorateError | null, newer: QuorateError): QuorateError {
+  return older !== null && rankOf(older) > rankOf(newer) ? older : newer;
 }
 
 /** Returns the error for the caller. `final` decides the outcome, and the most informative failure gives the reason. */
 export function lastWord(request: Request, final: QuorateError): QuorateError {
-  const telling = moreTelling(request.telling, final);
-  if (telling === final) return final;
+  const bestError = betterError(request.bestError, final);
+  if (bestError === final) return final;
   const { outcome } = final;
-  if (telling.outcome === outcome) return telling;
-  const message = `${telling.message}; then ${final.message}`;
-  return new QuorateError(telling.code, message, { outcome, details: telling.details, cause: telling });
+  if (bestError.outcome === outcome) return bestError;
+  const message = `${bestError.message}; then ${final.message}`;
+  return new QuorateError(bestError.code, message, { outcome, details: bestError.details, cause: bestError });
 }
 
 export function queueFull(): QuorateError {
@@ -67,12 +67,14 @@ export function abortedAtOnce({ reason }: AbortSignal): QuorateError {
  * unknown outcome, and `not-applied` for other writes and for reads.
  */
 export function effectSoFar(request: Request): Outcome {
-  return isWrite(request) && (request.unsure || request.place.at === 'inFlight') ? 'unknown' : 'not-applied';
+  return isWrite(request) && (request.outcomeUnknown || request.place.at === 'inFlight')
+    ? 'unknown'
+    : 'not-applied';
 }
 
 /** Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take effect. */
 export function asFarAsKnown(request: Request, error: QuorateError): QuorateError {
-  if (!request.unsure || !isWrite(request) || error.outcome !== 'not-applied') return error;
+  if (!request.outcomeUnknown || !isWrite(request) || error.outcome !== 'not-applied') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
   return new QuorateError(error.code, message, { outcome: 'unknown', details: error.details, cause: error });
 }
@@ -81,11 +83,11 @@ export function asFarAsKnown(request: Request, error: QuorateError): QuorateErro
  * Returns the error for a write that is not retried, because a later write to the same key may have been applied and
  * the retry would undo it.
  */
-export function overtaken({ telling }: Request): QuorateError {
-  const why = telling?.message ?? 'the session stores too many replies';
+export function overtaken({ bestError }: Request): QuorateError {
+  const why = bestError?.message ?? 'the session stores too many replies';
   const message = `${why}; it was not repeated, as a later write may have changed the key`;
-  const options = { outcome: 'not-applied', details: telling?.details ?? {} } as const;
-  return new QuorateError(telling?.code ?? 'OVERLOADED', message, options);
+  const options = { outcome: 'not-applied', details: bestError?.details ?? {} } as const;
+  return new QuorateError(bestError?.code ?? 'OVERLOADED', message, options);
 }
 
 export function withOperation(error: QuorateError, operation: string): QuorateError {

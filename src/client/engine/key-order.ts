@@ -3,8 +3,8 @@
  * each write.
  *
  * Normally all writes use one connection, to the leader or to a node that forwards them, and that connection keeps
- * their order. A *stray* is a write that waits for a retry or was sent on another connection, for example to the
- * previous leader. Later writes to its key wait until the stray is settled or sent on the current connection.
+ * their order. A *blocker* is a write that waits for a retry or was sent on another connection, for example to the
+ * previous leader. Later writes to its key wait until the blocker is settled or sent on the current connection.
  */
 import { Lane } from './lane.ts';
 import type { LeaderView } from './link.ts';
@@ -13,12 +13,12 @@ import { keyOf, type Request } from './request.ts';
 import type { Routes } from './routing.ts';
 import type { Millis } from './timing.ts';
 
-/** The stray writes to one key, and the later writes that wait for them. */
+/** The blockers of one key, and the later writes that wait for them. */
 interface Line {
-  readonly strays: Set<Request>;
-  /** Writes that were never sent. All are later than the strays, and stay here until the key has no stray left. */
+  readonly blockers: Set<Request>;
+  /** Writes that were never sent. All are later than the blockers, and stay here until the key has no blocker left. */
   readonly waiting: Lane;
-  /** The latest retry time of any stray write to this key. */
+  /** The latest retry time of any blocker of this key. */
   goesAt: Millis;
 }
 
@@ -28,60 +28,60 @@ export class KeyOrder {
    * so a new report about the leader counts as a change of connection.
    */
   #way: LeaderView | null = null;
-  /** An entry for each key that has stray writes. `letGo` removes the entry after the last stray is gone. */
+  /** An entry for each key that has blockers. `letGo` removes the entry after the last blocker is gone. */
   readonly #lines = new Map<string, Line>();
-  /** Keys that have no stray write left, so that their waiting writes can be sent. */
+  /** Keys that have no blocker left, so that their waiting writes can be sent. */
   #free: string[] = [];
 
   /**
    * Records which connection carries writes from now on. If it has changed, returns all writes in flight; those that
-   * belong to a session become strays.
+   * belong to a session become blockers.
    */
   follow({ way: link }: Routes, open: OpenRequests): readonly Request[] {
     const way = link?.view ?? null;
     if (way === this.#way) return [];
     this.#way = way;
     const before = open.all(({ work, place }) => work.kind === 'write' && place.at === 'inFlight');
-    // A write without a session does not become a stray, because it cannot move to another node unless its node refuses
-    // it. Later writes to its key might otherwise wait until their deadline.
-    for (const request of before) if (request.slot !== null) this.strays(request);
+    // A write without a session does not become a blocker, because it cannot move to another node unless its node
+    // refuses it. Later writes to its key might otherwise wait until their deadline.
+    for (const request of before) if (request.slot !== null) this.block(request);
     return before;
   }
 
   sent(request: Request): void {
     const { place, slot } = request;
     const isOnWay = slot === null || (place.at === 'inFlight' && place.link.view === this.#way);
-    if (isOnWay) this.strayNoMore(request);
-    else this.strays(request);
+    if (isOnWay) this.unblock(request);
+    else this.block(request);
   }
 
-  strays(request: Request): void {
+  block(request: Request): void {
     // A write refused with NO_SPACE does not block its key: a later deletion may be needed to free the space.
-    if (request.telling?.code === 'NO_SPACE') return this.strayNoMore(request);
+    if (request.bestError?.code === 'NO_SPACE') return this.unblock(request);
     const key = keyOf(request);
     if (key === null) return;
     const line = this.#lines.get(key);
     if (line === undefined)
-      this.#lines.set(key, { strays: new Set([request]), waiting: new Lane(), goesAt: 0 });
-    else line.strays.add(request);
+      this.#lines.set(key, { blockers: new Set([request]), waiting: new Lane(), goesAt: 0 });
+    else line.blockers.add(request);
   }
 
   /**
-   * Returns the time at which to retry a write: `at`, or the retry time of earlier strays of its key if that is later.
-   * A write that woke up before those strays would be blocked by them, with no timer to wake it again.
+   * Returns the time at which to retry a write: `at`, or the retry time of earlier blockers of its key if that is
+   * later. A write that woke up before those blockers would wait for them, with no timer to wake it again.
    */
   turnOf(request: Request, at: Millis): Millis {
     const line = this.#lines.get(keyOf(request) ?? '');
-    if (line?.strays.has(request) !== true) return at;
+    if (line?.blockers.has(request) !== true) return at;
     line.goesAt = Math.max(line.goesAt, at);
     return line.goesAt;
   }
 
-  strayNoMore(request: Request): void {
+  unblock(request: Request): void {
     if (this.#lines.size === 0) return;
     const key = keyOf(request) ?? '';
-    const strays = this.#lines.get(key)?.strays;
-    if (strays?.delete(request) === true && strays.size === 0) this.#free.push(key);
+    const blockers = this.#lines.get(key)?.blockers;
+    if (blockers?.delete(request) === true && blockers.size === 0) this.#free.push(key);
   }
 
   /**
@@ -96,7 +96,7 @@ export class KeyOrder {
       line.waiting.push(request);
       return true;
     }
-    for (const stray of line.strays) if (isAwaited(stray, request)) return true;
+    for (const blocker of line.blockers) if (isAwaited(blocker, request)) return true;
     return false;
   }
 
@@ -105,7 +105,7 @@ export class KeyOrder {
     let someGo = false;
     for (const key of this.#free.splice(0)) {
       const line = this.#lines.get(key);
-      if (line === undefined || line.strays.size > 0) continue;
+      if (line === undefined || line.blockers.size > 0) continue;
       this.#lines.delete(key);
       someGo ||= line.waiting.size > 0;
       lane.join(line.waiting);
@@ -115,8 +115,8 @@ export class KeyOrder {
 }
 
 /**
- * Whether the write `by` must wait for the stray write in the first argument. It waits for earlier writes, except where
- * that could deadlock: a stray that has no sequence number, or a higher one in the same session, may be unable to
+ * Whether the write `by` must wait for the blocker in the first argument. It waits for earlier writes, except where
+ * that could deadlock: a blocker that has no sequence number, or a higher one in the same session, may be unable to
  * proceed until the sequence number of `by` is settled.
  */
 function isAwaited({ id, slot }: Request, by: Request): boolean {

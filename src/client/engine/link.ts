@@ -14,7 +14,7 @@ import {
   UPLOAD_BYTES_MIN,
   UPLOAD_BYTES_PER_MS_MIN,
 } from './timing.ts';
-import { goesAhead, isWrite, type Work } from './work.ts';
+import { isUrgent, isWrite, type Work } from './work.ts';
 
 /** The number by which the engine and the driver identify a socket. It is never reused. */
 export type ConnectionId = number;
@@ -116,11 +116,11 @@ export class Link {
 
   /**
    * Whether the connection can take this request now. An idle connection takes a request of any size. Urgent requests
-   * (`goesAhead`) ignore the byte limit and may use twice the node's limit of requests in flight.
+   * (`isUrgent`) ignore the byte limit and may use twice the node's limit of requests in flight.
    */
   hasRoomFor({ work, bytes }: Carried): boolean {
     const most = Math.max(1, this.limits.inFlightMax);
-    if (goesAhead(work)) return this.inFlight < 2 * most;
+    if (isUrgent(work)) return this.inFlight < 2 * most;
     const bytesMax = this.#shownPace === null ? FIRST_UPLOAD_BYTES_MAX : LINK_BYTES_MAX;
     return this.inFlight === 0 || (this.inFlight < most && this.#bytes + bytes <= bytesMax);
   }

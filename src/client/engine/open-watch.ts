@@ -80,7 +80,7 @@ export class OpenWatch {
   /** Number of failed attempts in a row. */
   failures = 0;
   avoid: WatchedNode | null = null;
-  telling: QuorateError | null = null;
+  bestError: QuorateError | null = null;
   /** The events received so far of a revision that is split over several messages; null between revisions. */
   #parts: { readonly revision: Revision; readonly events: WatchEvent[]; bytes: number } | null = null;
   /** Bytes of events that were handed to the caller and that the caller has not read yet. */

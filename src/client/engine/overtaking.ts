@@ -48,7 +48,7 @@ export class Overtaking {
    * Records that the outcome of the write is unknown. Only writes that are sent from now on can overtake it, because
    * writes already sent on its connection keep their order.
    */
-  strayed(request: Request): void {
+  markUnknown(request: Request): void {
     this.#keep(request, this.#sends);
   }
 

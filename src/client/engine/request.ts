@@ -8,7 +8,7 @@
  *                   └────────────┘ a read whose node no longer answers
  *
  * A write has an unknown outcome if it ends while in flight, or if an earlier attempt got no definite answer
- * (`unsure`).
+ * (`outcomeUnknown`).
  */
 import { keyIn, withAcknowledgement } from '../../wire/acknowledged-operation.ts';
 import type { Bytes, ClientMessage, RequestId, ServerMessage } from '../../wire/client-protocol.ts';
@@ -56,13 +56,13 @@ export interface Request {
    * True if the next attempt needs no token from the retry budget: a token was already taken for it, or the retry adds
    * no load, as after a change of leader.
    */
-  freePass: boolean;
+  skipsBudget: boolean;
   /** An attempt has ended with an unknown outcome. */
-  unsure: boolean;
+  outcomeUnknown: boolean;
   /** The write's session and sequence number, assigned when it is sent; null before that and without a session. */
   slot: Slot | null;
   /** The most informative failure so far, for the error after a timeout. */
-  telling: QuorateError | null;
+  bestError: QuorateError | null;
   /** The key that the request writes; null if it does not write a single key. Undefined until `keyOf` computes it. */
   key: string | null | undefined;
   /** The serial number of this request's last attempt, counting the attempts of all requests; 0 before the first. */
@@ -101,10 +101,10 @@ export function newRequest(
     place: QUEUED,
     attempts: 0,
     avoid: null,
-    freePass: false,
-    unsure: false,
+    skipsBudget: false,
+    outcomeUnknown: false,
     slot: null,
-    telling: null,
+    bestError: null,
     key: undefined,
     sentAs: 0,
     behindSend: null,
@@ -142,7 +142,7 @@ export function keyOf(request: Request): string | null {
 }
 
 /** Whether repeating the request could apply it twice. */
-export function countsTwice(request: Request): boolean {
+export function mayApplyTwice(request: Request): boolean {
   return request.work.kind === 'write' && request.slot === null;
 }
 

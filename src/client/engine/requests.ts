@@ -14,7 +14,7 @@ import {
   type Answered,
   answers,
   type Asker,
-  countsTwice,
+  mayApplyTwice,
   type Failed,
   messageFor,
   newRequest,
@@ -62,7 +62,7 @@ export class Requests {
     return new SessionKeeper(
       {
         ask: this.submit.bind(this),
-        telling: (id) => this.#open.get(id)?.telling ?? null,
+        bestError: (id) => this.#open.get(id)?.bestError ?? null,
         refused: (error) => this.#failWhere(lacksSession, failures.noSession(error)),
       },
       options,
@@ -125,18 +125,18 @@ export class Requests {
     const request = this.#open.inFlight(link, failed.id);
     if (request === undefined) return;
     const error = untraced(() => fromFailedMessage(failed));
-    const safe = !countsTwice(request) || error.outcome === 'not-applied';
+    const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
     // If a node answers TIMEOUT, the caller's time is over too, unless its timeout is longer than any node allows.
     const isOver = error.code === 'TIMEOUT' && request.deadline - now < MOVE_MIN_MS;
     const mayGoOn = this.#retry && safe && error.retryable && !isOver;
     if (!mayGoOn) return this.#fail(request, failures.lastWord(request, error));
     link.release(request);
     if (error.outcome === 'not-applied') this.#overtaking.refused(request);
-    else this.#strays(request);
+    else this.#markUnknown(request);
     // Release the sequence number, because the retry may be far off. An unsettled number would fill the session's
     // window and block later writes, including deletions that free space.
-    if (!request.unsure) renumber(request);
-    request.telling = failures.moreTelling(request.telling, error);
+    if (!request.outcomeUnknown) renumber(request);
+    request.bestError = failures.betterError(request.bestError, error);
     // If a busy leader refuses a write, another node would only forward it to the same leader.
     request.avoid = isWrite(request) && error.code === 'OVERLOADED' && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
@@ -152,31 +152,31 @@ export class Requests {
   linkLost(link: Link, failure: QuorateError, now: Millis): void {
     for (const request of this.#open.allInFlight(link)) {
       const error = failures.connectionLost(request, link, failure);
-      if (countsTwice(request) || !this.#retry) {
+      if (mayApplyTwice(request) || !this.#retry) {
         this.#fail(request, error);
         continue;
       }
       link.release(request);
-      this.#strays(request);
-      request.telling = failures.moreTelling(request.telling, error);
+      this.#markUnknown(request);
+      request.bestError = failures.betterError(request.bestError, error);
       const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);
       this.waiting.delay(request, now + delayMs);
     }
   }
 
   /** Records that a write will be retried although the outcome of its last attempt is unknown. Ignores reads. */
-  #strays(request: Request): void {
+  #markUnknown(request: Request): void {
     if (!isWrite(request)) return;
-    request.unsure = true;
+    request.outcomeUnknown = true;
     this.#overtaking.mayBeDone(request);
-    this.#overtaking.strayed(request);
+    this.#overtaking.markUnknown(request);
   }
 
   /** Retries at once the requests that were refused with NO_QUORUM. Called when a new leader is known. */
   leaderFound(): void {
     this.waiting.endDelaysOf((request) => {
-      const concerned = request.telling?.code === 'NO_QUORUM';
-      if (concerned) request.freePass = true;
+      const concerned = request.bestError?.code === 'NO_QUORUM';
+      if (concerned) request.skipsBudget = true;
       return concerned;
     });
   }
@@ -217,15 +217,15 @@ export class Requests {
     for (const request of this.#open.dueBy(now)) {
       if (request.place.at !== 'inFlight') continue;
       const { link } = request.place;
-      if (!mayMove(request, link, routes) || !(request.freePass || this.#budget.take(now))) {
+      if (!mayMove(request, link, routes) || !(request.skipsBudget || this.#budget.take(now))) {
         this.#open.wake(request, now + MOVE_MIN_MS);
         continue;
       }
       link.release(request);
       this.#outbox.callOff(request);
-      this.#strays(request);
+      this.#markUnknown(request);
       request.avoid = link;
-      request.freePass = true;
+      request.skipsBudget = true;
       this.waiting.enqueue(request);
     }
   }
@@ -234,7 +234,8 @@ export class Requests {
   dispatch(routes: Routes, now: Millis): void {
     this.sessions?.advance(now, () => this.waiting.someLacksSession);
     if (routes.links.length === 0) return;
-    for (const request of this.waiting.order.follow(routes, this.#open)) this.#overtaking.strayed(request);
+    for (const request of this.waiting.order.follow(routes, this.#open))
+      this.#overtaking.markUnknown(request);
     for (const line of this.waiting.lines(() => hasNumbers(this.sessions))) {
       for (const request of line) {
         if (this.waiting.isHeldBack(request)) continue;
@@ -246,7 +247,7 @@ export class Requests {
         }
         if (this.#overtaking.mustWait(request, this.#open)) continue;
         this.waiting.remove(request);
-        const mayTry = request.attempts === 0 || request.freePass || this.#budget.take(now);
+        const mayTry = request.attempts === 0 || request.skipsBudget || this.#budget.take(now);
         if (mayTry) this.#send(request, link, now);
         else this.waiting.awaitToken(request);
       }
@@ -262,7 +263,7 @@ export class Requests {
     if (request.attempts === 0) this.#budget.firstAttempt();
     request.attempts += 1;
     this.#overtaking.sent(request);
-    request.freePass = false;
+    request.skipsBudget = false;
     const leftMs = request.deadline - now;
     link.add(request, now);
     if (this.#retry) this.#open.wake(request, Math.max(now + patienceMs(leftMs), link.arrivesBy(request)));
@@ -328,7 +329,7 @@ export class Requests {
     if (place.at === 'inFlight') place.link.release(request);
     else if (!this.#greetings.delete(request)) this.waiting.remove(request);
     request.place = SETTLED;
-    this.waiting.order.strayNoMore(request);
+    this.waiting.order.unblock(request);
     this.#overtaking.settled(request);
     this.#open.delete(request);
     return true;

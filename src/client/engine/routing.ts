@@ -1,7 +1,7 @@
 /** Chooses the connection for a request. */
 import type { Link } from './link.ts';
 import type { OpenWatch } from './open-watch.ts';
-import { countsTwice, type Request } from './request.ts';
+import { mayApplyTwice, type Request } from './request.ts';
 import type { Random } from './retry-policy.ts';
 import type { Millis } from './timing.ts';
 import { isWrite, wantsLeader } from './work.ts';
@@ -51,7 +51,7 @@ export function route(request: Request, routes: Routes): Link | null {
  * applied twice. A write at the leader may not, because another node would only forward it to the same leader.
  */
 export function mayMove(request: Request, from: Link, routes: Routes): boolean {
-  const stays = countsTwice(request) || (from === routes.leader && isWrite(request));
+  const stays = mayApplyTwice(request) || (from === routes.leader && isWrite(request));
   return !stays && hasAlternative(from, routes);
 }
 

@@ -30,7 +30,7 @@ export interface SessionRequests {
   /** Sends a request. `heard` is called once, with its result. */
   ask(work: Work, timeoutMs: Millis, now: Millis, heard: (settlement: Settlement) => void): number;
   /** Returns the most informative failure of the open request `id` so far; null if it has had none. */
-  telling(id: number): QuorateError | null;
+  bestError(id: number): QuorateError | null;
   /** Fails the writes that wait for a session, because none could be opened. */
   refused(error: QuorateError): void;
 }
@@ -95,8 +95,8 @@ export class SessionKeeper {
   }
 
   /** The most informative failure so far of the request that is opening the session; null if there is none. */
-  get telling(): QuorateError | null {
-    return this.#state.kind === 'opening' ? this.#requests.telling(this.#state.request) : null;
+  get bestError(): QuorateError | null {
+    return this.#state.kind === 'opening' ? this.#requests.bestError(this.#state.request) : null;
   }
 
   /** The error with which the cluster refused a session, while writes are sent without one; otherwise null. */

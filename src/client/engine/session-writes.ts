@@ -39,16 +39,17 @@ export function wordOn(
   if (slot === null || reply.type !== 'failure') return 'final';
   if (reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
     slot.crowded();
-    if (request.unsure) return 'later';
-    // Fewer writes are in flight from now on, so this retry adds no load.
-    request.freePass = true;
+    if (request.outcomeUnknown) return 'later';
+    // `crowded` has lowered the session's limit of writes in flight. The retry therefore adds no load on the cluster,
+    // and is not charged to the retry budget.
+    request.skipsBudget = true;
     return 'anew';
   }
   const { code } = reply.failure;
   // SESSION_NOT_OWNED also needs a new session: after a change of access token, the old token owns the old session.
   if (code !== 'SESSION_EXPIRED' && code !== 'SESSION_NOT_OWNED') return 'final';
   keeper?.lost(slot.session);
-  return request.unsure ? 'final' : 'anew';
+  return request.outcomeUnknown ? 'final' : 'anew';
 }
 
 /** Releases the write's sequence number. Its next attempt gets a new number. */

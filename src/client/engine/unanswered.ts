@@ -17,7 +17,7 @@ export function wakeUnanswered(links: Iterable<Link>, term: number, open: OpenRe
  */
 function leaveOutdated(link: Link, open: OpenRequests, now: Millis): void {
   for (const request of open.allInFlight(link)) {
-    request.freePass = true;
+    request.skipsBudget = true;
     open.wake(request, now);
   }
 }

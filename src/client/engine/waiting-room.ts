@@ -11,7 +11,7 @@ import type { Request } from './request.ts';
 import type { RetryBudget } from './retry-policy.ts';
 import { lacksSession } from './session-writes.ts';
 import { type Millis, WAITING_BYTES_MAX, WAITING_MAX, waitMsMax } from './timing.ts';
-import { goesAhead, wantsLeader, type Work } from './work.ts';
+import { isUrgent, wantsLeader, type Work } from './work.ts';
 
 export class WaitingRoom {
   readonly #aheadLane = new Lane();
@@ -81,7 +81,7 @@ export class WaitingRoom {
    * `WAITING_MAX`, or three times for an urgent request.
    */
   hasRoomFor(work: Work): boolean {
-    return this.size < (goesAhead(work) ? 3 : 2) * WAITING_MAX;
+    return this.size < (isUrgent(work) ? 3 : 2) * WAITING_MAX;
   }
 
   /** Holds back writes that arrive from now on, until this hold and all older ones are released. */
@@ -108,7 +108,7 @@ export class WaitingRoom {
       this.#heldBack.set(request, this.#lastHold);
     }
     if (!isNew) {
-      this.order.strays(request);
+      this.order.block(request);
       this.#open.wake(request, request.deadline);
     }
     this.#arrivals += 1;
@@ -120,12 +120,12 @@ export class WaitingRoom {
   }
 
   delay(request: Request, until: Millis): void {
-    this.order.strays(request);
+    this.order.block(request);
     this.#delay(request, this.order.turnOf(request, until), this.#delayed);
   }
 
   awaitToken(request: Request): void {
-    this.order.strays(request);
+    this.order.block(request);
     this.#delay(request, request.deadline, this.#tokenless);
   }
 
@@ -156,7 +156,7 @@ export class WaitingRoom {
     }
     for (const request of this.#tokenless) {
       if (!budget.take(now)) return;
-      request.freePass = true;
+      request.skipsBudget = true;
       this.#endDelay(request);
     }
   }
@@ -174,7 +174,7 @@ export class WaitingRoom {
   }
 
   #laneOf(request: Request): Lane {
-    if (goesAhead(request.work)) return this.#aheadLane;
+    if (isUrgent(request.work)) return this.#aheadLane;
     if (lacksSession(request)) return this.#unnumberedLane;
     return wantsLeader(request.work) ? this.#leaderLane : this.#anyLane;
   }

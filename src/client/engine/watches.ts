@@ -5,7 +5,7 @@ import type { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import type { Result } from '../../wire/frame.ts';
 import { decodeWatchEvents } from '../../wire/watch-events.ts';
-import { clientClosed, forgottenHistory, forgottenWatch, moreTelling } from './failures.ts';
+import { betterError, clientClosed, forgottenHistory, forgottenWatch } from './failures.ts';
 import type { Link } from './link.ts';
 import { OpenWatch, type WatchId, type WatchNews, type WatchTerms } from './open-watch.ts';
 import type { Outbox } from './outbox.ts';
@@ -139,7 +139,7 @@ export class Watches {
     const delayMs = watch.failures === 1 ? 0 : retryDelayMs(watch.failures, this.#random);
     watch.retryAt = now + Math.max(delayMs, error.details.retryAfterMs ?? 0);
     watch.avoid = attachment?.link ?? null;
-    watch.telling = moreTelling(watch.telling, error);
+    watch.bestError = betterError(watch.bestError, error);
     this.#detach(watch);
     this.#waiting.add(watch);
   }
@@ -214,7 +214,7 @@ export class Watches {
   /** Ends watches that no node has accepted in time. */
   expire(now: Millis, why: () => QuorateError): void {
     for (const watch of this.#untaken) {
-      if (watch.deadline <= now) this.#end(watch, moreTelling(watch.telling, why()));
+      if (watch.deadline <= now) this.#end(watch, betterError(watch.bestError, why()));
     }
   }
 

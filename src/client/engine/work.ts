@@ -60,7 +60,7 @@ export function isNeverRefused(work: Work): boolean {
 }
 
 /** Whether the request is an urgent keep-alive. It is sent before all others, even on a connection that is full. */
-export function goesAhead(work: Work): boolean {
+export function isUrgent(work: Work): boolean {
   return work.kind === 'repeat' && keepsAlive(work.operation);
 }
 
