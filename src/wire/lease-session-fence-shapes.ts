@@ -1,4 +1,7 @@
-/** The shapes of leases, sessions and fenced prefixes, which belong to callers. */
+/**
+ * Defines how descriptions of leases, sessions and fenced prefixes are encoded in messages and checked when they are
+ * read. Each description names its owner in `caller`, such as `cert:app`.
+ */
 import type { Caller } from '../kv/contract/caller.ts';
 import type { LeaseInfo, OwnedFence, SessionInfo } from '../kv/contract/operation.ts';
 import { isCaller } from './callers.ts';

@@ -15,7 +15,10 @@ export async function checkRules(out: Output, file: string): Promise<void> {
   await out.many(['CALLER', 'MAY'], rows);
 }
 
-/** Prints whether the caller `named` has a right, given as the words of a rule. Returns the exit code. */
+/**
+ * Prints whether the access rules in `file` give a client a right, and returns the exit code. `named` is the client,
+ * such as `cert:app`. `right` is written as in a rule, such as `['read', 'config/*']`.
+ */
 export async function answerCan(
   out: Output,
   file: string | undefined,

@@ -1,4 +1,7 @@
-/** Finds problems with sessions, leases and fences, whose limited tables all callers share. */
+/**
+ * The checks of `quorate doctor` for sessions, leases and fenced prefixes. The cluster allows a limited number of each
+ * for all clients together, so one client that holds too many leaves few for the others.
+ */
 import { cellOf, shellWord } from '../terminal/bytes-text.ts';
 import type { Finding } from './causes.ts';
 import type { Facts, ClusterFacts } from './cluster-facts.ts';

@@ -4,10 +4,11 @@
  * An event stores only the record before its change. The record after the change is stored in the next event of the
  * same key, or is the current record. So a range of history is read backwards. A key changes at most once per revision.
  *
- *   event              5    6    7    8    9  │
- *   key                a    b    a    c    a  │  the present
- *   after 5 and 7           └─────►   └───►   │  before 7, before 9
- *   after 9                                └──┼► the present record, or in a later event
+ *   event   change         stores (the record before)   the record after is found in
+ *   5       put a = 1      a is absent                  event 7
+ *   6       put b = 8      b is absent                  the current record of b
+ *   7       put a = 2      a = 1                        event 8
+ *   8       put a = 3      a = 2                        the current record of a
  */
 import type { EventNumber } from '../history/event-ring.ts';
 import type { History } from '../history/history.ts';

@@ -24,7 +24,10 @@ export class Replication {
   readonly #fetches: Fetch[];
   /** Slices of this drain, by their first index. */
   readonly #slices = new Map<LogIndex, Slice>();
-  /** Whether the peer must receive the newest read barrier now. */
+  /**
+   * Returns true if the leader should ask this peer now to confirm its leadership for pending reads (ReadIndex, thesis
+   * §6.4). It first asks only enough peers for a quorum, and the others if those are slow to answer.
+   */
   readonly #confirms: (peer: Progress) => boolean;
 
   constructor(core: Core, leader: Leader, now: Millis, fetches: Fetch[]) {

@@ -27,7 +27,10 @@ export interface AuditedSender extends Pick<AuditRecord, 'address'> {
 
 /** The part of a write's audit record that is known before the write is answered. */
 interface Action extends Omit<AuditRecord, 'outcome'> {
-  /** The write revokes a lease that this node does not know. No record is made if its outcome is `not-applied`. */
+  /**
+   * Set if the write revokes a lease that this node does not know: the lease may not exist, or this node may be behind.
+   * Such a write is audited only if it was applied or its outcome is unknown.
+   */
   readonly isDoubtful?: true;
 }
 

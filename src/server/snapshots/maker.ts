@@ -126,8 +126,9 @@ export class SnapshotMaker {
   /** The totals of applied log as of the last turn. `#logBefore` has them as of the last complete snapshot. */
   #log: LogSoFar = NOTHING;
   #logBefore: LogSoFar = NOTHING;
-  /** The expected size of the next snapshot. `#floorKnown` is the oldest revision in history when it was measured. */
+  /** The expected size of the next snapshot: the size of the last one that was written, or measured in a dry run. */
   #expectedBytes: number;
+  /** The oldest revision in history when `#expectedBytes` was set. A later compaction makes that size outdated. */
   #floorKnown: Revision;
   /** The number of rows in the state when the last snapshot was made or measured. */
   #rowsKnown = 0;

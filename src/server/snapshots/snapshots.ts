@@ -119,8 +119,9 @@ export class Snapshots {
   }
 
   /**
-   * Returns a snapshot that contains everything up to this index. If there is none, the next turn begins one. Rejects
-   * with the errors of `SnapshotsOnDemand`, and with CORRUPT while the state may be wrong.
+   * Returns a snapshot that includes the log entry at index `through`, and waits for a new one if none does. Rejects
+   * with CORRUPT while this node's state differs from a peer's and no majority has confirmed it. Also rejects with
+   * OVERLOADED, NO_SPACE or SHUTTING_DOWN.
    */
   async take(through: LogIndex, caller: Caller): Promise<HeldSnapshot> {
     if (this.#options.isInDoubt()) {

@@ -16,7 +16,10 @@ import type { ShadowLogs } from './shadow-logs.ts';
 
 const LAG_MS = 2_000;
 const SAMPLE_MS = 100;
-/** The most time that a gap between two turns of the leader counts for: a paused leader cannot check its learners. */
+/**
+ * The most that `awakeMs` advances between two runs of a node's event loop. A longer gap means that the process was
+ * paused. A paused leader cannot check its learners, so the pause must not count towards `LAG_MS`.
+ */
 const GAP_MS = 100;
 
 interface Sample {

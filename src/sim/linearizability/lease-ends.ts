@@ -12,9 +12,11 @@ import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 import { NO_LEASE } from './history/history.ts';
 
-/** The earliest time at which a lease may end, and the number of its grants, each of which allows one end. */
+/** What the history shows about one lease id. */
 interface Life {
+  /** When the id first appears in the history. The lease cannot expire earlier. */
   sinceMs: number;
+  /** How often a lease with this id was granted. It can expire once for each grant. */
   grants: number;
 }
 

@@ -19,9 +19,9 @@ export type Harm =
    */
   | { readonly kind: 'crash at step'; readonly whom: Whom; readonly death: Death; readonly steps: number }
   /**
-   * Until the fault phase of the round ends, crashes every node that truncates its log, `steps` stages of disk
-   * operations after the truncation begins. First the leader is isolated, so that it writes entries that must be
-   * truncated.
+   * Crashes nodes while they truncate their logs. The leader is isolated first, so that it appends entries that it must
+   * truncate later. From then until the round stops injecting faults, each node that begins a truncation crashes after
+   * `steps` more disk events (a write begins, is under way, or ends).
    */
   | {
       readonly kind: 'crash in truncation';

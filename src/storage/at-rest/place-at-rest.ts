@@ -41,7 +41,10 @@ export class PlaceAtRest implements Place, AsyncDisposable {
     return listPlace(this.path);
   }
 
-  /** Always reports an existing log, so that a directory that is only inspected is never treated as new. */
+  /**
+   * Reports that the log has records, without looking at it. The code that opens a directory then treats a missing
+   * identity file as damage, instead of taking the directory for that of a new node.
+   */
   inspectLog(): Promise<LogFolder> {
     return Promise.resolve({ kind: 'records' });
   }

@@ -27,8 +27,9 @@ export const BLOCK_BYTES_MAX = 256 * 1024;
 /** The size of the block cache for followers that lag behind: a handful of append messages. */
 export const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * Batches up to this many bytes count as small for the watermark, which records small batches less often. The limit is
- * in bytes because one entry can hold the requests of hundreds of clients.
+ * The size limit of a small batch, in bytes. The watermark file, which records how many batches are durable, is updated
+ * less often for small batches, to save syncs. The limit is not a number of entries, because one entry can hold the
+ * requests of hundreds of clients.
  */
 const SMALL_BYTES_MAX = 1_024;
 /**

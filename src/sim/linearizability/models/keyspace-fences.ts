@@ -56,8 +56,9 @@ function lineMissing(keys: readonly string[], fences: Fences, input: FencedInput
 }
 
 /**
- * Assumes that `token` is the line's current token, or that the line is empty if `token` is null. Returns the state
- * with what that reveals, or null if the state contradicts it.
+ * Checks that `token` can be the current fencing token of the lock whose keys have the prefix `line`. That token is the
+ * create revision of the first such key; null means that there is no such key. Returns the state with this create
+ * revision recorded, or null if the state contradicts it.
  */
 function thatHolds(
   keys: readonly string[],

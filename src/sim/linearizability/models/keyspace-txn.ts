@@ -1,7 +1,10 @@
 /**
- * Models transactions. The model may not know a key's revision, so a comparison of revisions may be undecidable. Then
- * the answer decides. Without an answer the comparison is taken as true, because a false comparison has the same effect
- * as a transaction that never happened, unless `otherwise` writes.
+ * Models transactions for the linearizability checker.
+ *
+ * The model does not always know a key's revision, so it cannot always evaluate a condition on that revision. If the
+ * client got an answer, the model takes the branch that the answer names. If not, it assumes that the condition held.
+ * The checker also tries the case that an unanswered transaction never ran, and that covers a failed condition, unless
+ * the `otherwise` branch writes.
  */
 import type { Compare, Revision } from '../../../kv/contract/operation.ts';
 import { UNSTATED } from '../history/history.ts';

@@ -28,7 +28,10 @@ export class FenceReplay {
   }
 }
 
-/** Converts the put of a ticket to an ordinary put whose key ends with `revision`. Other writes are unchanged. */
+/**
+ * Returns the write as the store executes it at `revision`. A put with the `ticket` option, which queues for a lock,
+ * becomes a put-if-absent of its key with the revision appended. Other writes are returned unchanged.
+ */
 export function numbered(write: WriteOperation, revision: Revision): WriteOperation {
   if (write.type !== 'put' || write.ticket === undefined) return write;
   const { ticket: _, ...put } = write;
