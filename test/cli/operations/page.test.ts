@@ -221,10 +221,13 @@ async function changeCertificates(operator: Operator): Promise<void> {
 
 async function investigate(operator: Operator): Promise<void> {
   await operator.site.newMachine('10.0.0.9');
-  expect(await operator.follow('Find out what is wrong')).toMatch(/^n3\t/mu);
+  // These sections are independent and mostly wait, so they run at the same time.
+  const sections = ['The leader changes often', 'Clocks', 'A backup is overdue', 'Back up'];
+  const [findings] = await Promise.all(
+    ['Find out what is wrong', ...sections].map((heading) => operator.follow(heading)),
+  );
+  expect(findings).toMatch(/^n3\t/mu);
   expect(await operator.follow('The log of a node')).toMatch(/n\d leads/u);
-  for (const heading of ['The leader changes often', 'Clocks', 'A backup is overdue', 'Back up'])
-    await operator.follow(heading);
   // The leader refuses a transfer while the other nodes are behind, which they can be on a busy machine.
   await waitFor('a transfer', async () => await operator.follow('A disk is slow'));
 }

@@ -20,6 +20,8 @@ const MACHINE_FOLDERS = [
 ];
 /** The loops of the page wait without a limit. Here they ask more often, and fail after two minutes. */
 const SLEEP = 'sleep() { [ $SECONDS -lt 120 ] || exit 1; command sleep 0.3; }';
+/** Replaces the file in one step, because commands that run at the same time may be reading it. */
+const KEEP_VARIABLES = 'export -p >../exported.$$ && mv ../exported.$$ ../exported';
 
 /**
  * The terminal of an operator, and machines that are folders with loopback addresses of their own. Needs Linux. Everything is
@@ -77,7 +79,7 @@ export class Site {
 
   /** Runs commands in the terminal and returns their standard output. Exported variables stay. Rejects if a command fails. */
   async type(commands: string): Promise<string> {
-    const script = `${SLEEP}\n. ../exported\n${this.localize(commands)}\nexport -p >../exported`;
+    const script = `${SLEEP}\n. ../exported\n${this.localize(commands)}\n${KEEP_VARIABLES}`;
     const env = {
       PATH: `${path.join(this.#folder, 'bin')}:${process.env['PATH']}`,
       SITE: path.join(this.#folder, 'machines'),
