@@ -85,6 +85,12 @@ const IN_SESSION: readonly Ask[] = [
   (id, session) => write(id, { type: 'leaseRenew', ids: [] }, session),
 ];
 
+/** Random ranges are rarely allowed. Three of the five forms allow the keys that begin with `a`. */
+const anyWatchedRange = fc.oneof(
+  anyRange,
+  fc.constant({ start: Uint8Array.of(0x61), end: Uint8Array.of(0x62) }),
+);
+
 const anyAsk: fc.Arbitrary<Ask> = fc.oneof(
   { weight: 4, arbitrary: anyOperation.map<Ask>((operation) => (id) => write(id, operation)) },
   anyLine.map<Ask>((line) => (id) => write(id, put(line, Uint8Array.of(), { ticket: true }))),
@@ -102,7 +108,7 @@ const anyAsk: fc.Arbitrary<Ask> = fc.oneof(
   {
     weight: 2,
     arbitrary: fc
-      .record({ range: anyRange, from: fc.integer({ min: 1, max: 20 }), previous: fc.boolean() })
+      .record({ range: anyWatchedRange, from: fc.integer({ min: 1, max: 20 }), previous: fc.boolean() })
       .map<Ask>((watch) => (id) => ({
         type: 'watch',
         id,
