@@ -122,9 +122,10 @@ function behind({ present }: ClusterFacts, { id, facts }: Present): readonly Fin
 }
 
 export function wrongStates({ present }: ClusterFacts): readonly Finding[] {
-  const undecided = present.flatMap(({ id, client, facts: { integrity } }): readonly Finding[] => {
+  const undecided = present.flatMap(({ facts: { integrity } }): readonly Finding[] => {
     if (integrity.undecided === null) return [];
-    const command = `quorate snapshot save ${id}.snapshot --endpoints ${client}   # and of each other node, before you decide`;
+    // A running node refuses to make a backup of a state that may be wrong.
+    const command = `quorate snapshot save NODE.snapshot --data ${DATA}   # for each node, after stopping it; then decide which to restore`;
     return [{ cause: 'state-undecided', nodes: [], what: integrity.undecided, command }];
   });
   const contested = [...new Set(present.flatMap(({ facts }) => facts.contested))].map((id): Finding => {
