@@ -5,6 +5,7 @@ export interface Regression {
   readonly load?: 'light' | 'heavy';
   /** For seeds that are older than snapshots. */
   readonly snapshots?: 'never';
+  readonly watches?: 'never';
   /** For seeds that are older than locks. */
   readonly locks?: 'never';
   /** For seeds that are older than the faults of draw-extras.ts. */
@@ -155,5 +156,14 @@ export const REGRESSIONS: readonly Regression[] = [
     load: 'light',
     found:
       'A directory was destroyed while another node was being removed. No majority of the remaining nodes was left.',
+  },
+  {
+    seed: 122_512_015,
+    minutes: 4,
+    size: 3,
+    load: 'light',
+    watches: 'never',
+    found:
+      'a disk that failed while an old snapshot was deleted ended its node with INTERNAL instead of IO_FAILED',
   },
 ];

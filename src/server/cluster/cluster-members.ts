@@ -81,7 +81,7 @@ export class ClusterMembers {
    * of the genesis record applies.
    */
   #told: MembershipAt | null;
-  readonly #whereabouts = new MovedMembers();
+  readonly #moved = new MovedMembers();
 
   constructor(settings: NodeSettings, directory: Directory, effects: MembersEffects) {
     this.#settings = settings;
@@ -145,7 +145,7 @@ export class ClusterMembers {
   }
 
   #link(links: Links): void {
-    this.#whereabouts.keepOnly(new Set(this.#memberships.flatMap(membersOf)));
+    this.#moved.keepOnly(new Set(this.#memberships.flatMap(membersOf)));
     if (this.known !== null) links.setMembers(this.known);
   }
 
@@ -225,8 +225,7 @@ export class ClusterMembers {
     const id = memberId(question.nodeId, question.incarnation);
     if (answer.type === 'refuse')
       this.#effects.explain?.({ about: 'members', peer: id }, `request to join refused: ${answer.message}`);
-    if (answer.type === 'admitted' && this.#whereabouts.hear(id, question, this.#whereIs(id)))
-      this.#link(links);
+    if (answer.type === 'admitted' && this.#moved.hear(id, question, this.#whereIs(id))) this.#link(links);
     return answer;
   }
 
@@ -246,7 +245,7 @@ export class ClusterMembers {
    * Returns the join requests of members that this node has reached at a new address, while the log has the old one.
    */
   moved(reachedAt: (name: string) => string | null): readonly PlaceWanted[] {
-    return this.#whereabouts.confirmed(reachedAt, (id) => this.#whereIs(id));
+    return this.#moved.confirmed(reachedAt, (id) => this.#whereIs(id));
   }
 
   #answer(question: PlaceWanted, core: ChangingCore | null): PeerMessage {
@@ -311,7 +310,7 @@ export class ClusterMembers {
     const settings = this.#settings.peers
       .filter(({ id }) => id === name)
       .map(({ address }) => formatEndpoint(address));
-    const found = new Set([...records, ...settings, ...this.#whereabouts.addressesOf(name)]);
+    const found = new Set([...records, ...settings, ...this.#moved.addressesOf(name)]);
     found.delete('');
     return [...found].map((address) => ({ id: name, address: parseEndpoint(address) }));
   }

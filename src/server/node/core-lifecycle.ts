@@ -23,7 +23,7 @@ import { WriteCounts } from '../cluster/write-counts.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { type Restored, restoreState, stateOptions } from '../snapshots/restore.ts';
 
-export interface CoreLifeEffects
+export interface CoreLifecycleEffects
   extends Omit<CoreEffects, 'installed' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'> {
   /** The client address of each connected peer. */
   readonly linked: ReadonlyMap<MemberId, string>;
@@ -48,7 +48,7 @@ interface CoreLifecycleParts {
   readonly directory: NodeDirectory;
   readonly host: NodeHost;
   readonly log: Logger;
-  readonly effects: CoreLifeEffects;
+  readonly effects: CoreLifecycleEffects;
 }
 
 export class CoreLifecycle {
@@ -58,7 +58,7 @@ export class CoreLifecycle {
   readonly #directory: NodeDirectory;
   readonly #host: NodeHost;
   readonly #log: Logger;
-  readonly #effects: CoreLifeEffects;
+  readonly #effects: CoreLifecycleEffects;
   readonly #writeCounts: WriteCounts;
   readonly #guard: StateGuard;
   #core: NodeCore | null = null;

@@ -199,7 +199,9 @@ export class SnapshotFiles implements SnapshotStore {
       const id = snapshotOf(name);
       if (id === null || !goes(id)) continue;
       this.#unfinished.delete(id);
-      await this.#files.remove(name);
+      await this.#files.remove(name).catch((error: Error) => {
+        throw ioFailed(`the snapshot file ${name} could not be deleted`, error);
+      });
     }
   }
 
