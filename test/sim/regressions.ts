@@ -166,4 +166,11 @@ export const REGRESSIONS: readonly Regression[] = [
     found:
       'a disk that failed while an old snapshot was deleted ended its node with INTERNAL instead of IO_FAILED',
   },
+  {
+    seed: 122_511_053,
+    minutes: 4,
+    load: 'light',
+    watches: 'never',
+    found: 'the simulator copied a directory without a valid identity file, and failed when it read the copy',
+  },
 ];

@@ -26,7 +26,7 @@ export class DirectoryCopies {
   /** Returns the saved copy of the node's directory; null if there is none or a peer could not detect the rollback. */
   of(node: SimulatedNode): DiskImage | null {
     const copy = this.#copies.get(node);
-    if (copy === undefined) return null;
+    if (copy === undefined || !hasIdentity(copy)) return null;
     const writes = writesOf(copy);
     const member = memberIn(copy);
     const others = this.#nodes.filter((other) => other !== node);
@@ -40,6 +40,16 @@ function writesOf({ records }: DiskImage): number | null {
   const last = records.at(records.size - 1);
   const state = last === undefined ? null : stateOf(last);
   return state?.kind === 'sound' ? state.state.writes : null;
+}
+
+/** A directory whose identity file is damaged or missing belongs to no member, so it is not an older copy of one. */
+function hasIdentity(image: DiskImage): boolean {
+  try {
+    memberIn(image);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 export function memberIn({ files }: DiskImage): MemberId {
