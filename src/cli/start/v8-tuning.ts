@@ -30,6 +30,9 @@ export function tuneV8(growsBytes: number): void {
   // Set this flag only on V8 11. Other versions do not know it and would print a warning on standard error.
   if (process.versions.v8.startsWith('11.')) setFlagsFromString(`--interrupt-budget=${OPTIMISED_AFTER}`);
   setFlagsFromString('--always-sparkplug');
+  // V8 would end the process after four slow collections above 80 % of the heap limit. Writes are refused from 75 % on
+  // (server/space/heap-watch.ts), and those in progress may take the heap beyond 80 %.
+  setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   const letHeapGrow = (): void => {
     const percent = growingPercent(getHeapStatistics().used_heap_size, growsBytes);
     setFlagsFromString(`--heap-growing-percent=${percent}`);

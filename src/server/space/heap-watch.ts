@@ -14,6 +14,8 @@ import type { LoopEvent } from '../contract/loop-io.ts';
 
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const LOOK_EVERY_MS = 250;
+/** The interval while the heap is close to the threshold and writes are still accepted. A small heap has little room above it. */
+const LOOK_CLOSELY_MS = 25;
 /**
  * While memory is low, a full garbage collection is requested after this many checks, to notice memory freed by deleted
  * keys. The interval is long, because the other nodes are collecting too.
@@ -58,7 +60,8 @@ export class HeapWatch {
   }
 
   start(): void {
-    this.#cancelLook = this.#clock.schedule(LOOK_EVERY_MS, this.#look);
+    const isClose = !this.#isShort && this.#heap.usedBytes() >= AMPLE_AGAIN_SHARE * this.#heap.limitBytes;
+    this.#cancelLook = this.#clock.schedule(isClose ? LOOK_CLOSELY_MS : LOOK_EVERY_MS, this.#look);
   }
 
   stop(): void {

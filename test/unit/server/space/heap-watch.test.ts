@@ -101,6 +101,17 @@ test('memory in use after a collection makes a node short of memory, and deletio
   expect(node.posted).toHaveLength(after);
 });
 
+test('a heap that is close to the threshold is found to be full within 50 ms', () => {
+  const node = new Watched();
+  node.heap.liveBytes = 700;
+  node.look();
+  node.heap.liveBytes = 760;
+  node.clock.advance(25);
+  node.heap.collected();
+  node.clock.advance(25);
+  expect(node.posted).toEqual([SHORT]);
+});
+
 test('a stopped watch checks nothing more', () => {
   const node = new Watched();
   node.watch.stop();
