@@ -2,9 +2,9 @@
  * Sends large bodies of HTTP responses with backpressure. A page of values can be six times as large in JSON as in
  * memory, and thousands of pages may be requested at once. So a body is encoded in pieces, each after the previous
  * piece was flushed. Each turn of the event loop encodes one piece, round-robin among the callers. Other requests and
- * heartbeats are handled in between.
+ * heartbeats are handled in between. The pieces of large request bodies take the same turns.
  */
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { ClientMemory, Held } from '../clients/client-memory.ts';
 import { CallerTurns } from '../contract/caller-turns.ts';
@@ -27,14 +27,22 @@ interface Sending {
 export class HttpBodies {
   readonly memory: ClientMemory;
   readonly #endOfTurn: HostClock['endOfTurn'];
-  /** The responses that are ready for their next piece, because all earlier pieces were flushed. */
-  readonly #ready: CallerTurns<ServerResponse, Sending>;
+  /** The next piece of work for each request whose data has arrived, and each response whose data was flushed. */
+  readonly #ready: CallerTurns<IncomingMessage | ServerResponse, () => void>;
   #isScheduled = false;
 
   constructor(memory: ClientMemory, { endOfTurn }: Pick<HostClock, 'endOfTurn'>, weights?: CallerWeights) {
     this.#ready = new CallerTurns(weights);
     this.memory = memory;
     this.#endOfTurn = endOfTurn;
+  }
+
+  /** Resolves when the next piece of the request's body may be read. */
+  async turnOf(request: IncomingMessage, caller: Caller): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#ready.add(caller, request, resolve);
+      this.#schedule();
+    });
   }
 
   /** Sends a body in pieces. The status line and the headers must have been written already. */
@@ -71,7 +79,7 @@ export class HttpBodies {
   #continue(sending: Sending): void {
     const { caller, response } = sending;
     if (response.destroyed) return;
-    this.#ready.add(caller, response, sending);
+    this.#ready.add(caller, response, () => this.#sendPiece(sending));
     this.#schedule();
   }
 
@@ -80,8 +88,7 @@ export class HttpBodies {
     this.#isScheduled = true;
     this.#endOfTurn(() => {
       this.#isScheduled = false;
-      const next = this.#ready.takeFirst();
-      if (next !== undefined) this.#sendPiece(next);
+      this.#ready.takeFirst()?.();
       this.#schedule();
     });
   }

@@ -12,9 +12,10 @@ const FIRST_BYTES = 4 * 1024;
  */
 export async function readBody(
   request: IncomingMessage,
-  { caller, bodies: { memory } }: { readonly caller: Caller; readonly bodies: HttpBodies },
+  { caller, bodies }: { readonly caller: Caller; readonly bodies: HttpBodies },
   bytesMax: number,
 ): Promise<Buffer> {
+  const { memory } = bodies;
   const held = memory.opened(caller, () => request.destroy(), 'requests');
   // Copy into one growing buffer instead of keeping a list of chunks: a client may send millions of one-byte chunks.
   let body: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
@@ -24,6 +25,8 @@ export async function readBody(
       const piece = Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
       bytes += piece.length;
       if (bytes > bytesMax) break;
+      // Hundreds of large bodies may have arrived at once, and copying all of them would cause an election.
+      if (bytes > FIRST_BYTES) await bodies.turnOf(request, caller);
       if (bytes > body.length) body = grown(body, Math.max(bytes, 2 * body.length));
       piece.copy(body, bytes - piece.length);
       memory.receives(held, body.length);
