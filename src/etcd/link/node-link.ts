@@ -197,6 +197,7 @@ export class NodeLink {
     let count = 0;
     for (const message of decoded.value) {
       if (message.type === 'events') await this.#tellWatches(message);
+      else if (message.type === 'failed' && message.id === 0) await this.#closed(fromFailedMessage(message));
       else this.#heard(message);
       count += 1;
       if (count % ANSWERS_PER_PIECE === 0) await this.#nextPiece();
@@ -220,8 +221,7 @@ export class NodeLink {
 
   #heard(message: Exclude<ServerMessage, { type: 'events' }>): void {
     if ('topology' in message) this.#term = Math.max(this.#term, message.topology.term);
-    if (message.type === 'failed' && message.id === 0) this.#closed(fromFailedMessage(message));
-    else if ('id' in message) this.#tell(message.id, message);
+    if ('id' in message) this.#tell(message.id, message);
   }
 
   #tell(id: number, message: Told): void {
@@ -229,13 +229,14 @@ export class NodeLink {
     if (open !== undefined && !open.tell(message)) this.#open.delete(id);
   }
 
-  /** The effect of open writes is unknown. */
-  #closed({ code, message, details }: QuorateError): void {
+  /** Fails all open requests. The effect of writes among them is unknown. */
+  async #closed({ code, message, details }: QuorateError): Promise<void> {
     this.#closedBy ??= new QuorateError(code, message, { details });
     const open = [...this.#open];
     this.#open.clear();
     for (const [id, { tell, isWrite }] of open) {
       tell({ type: 'failed', id, code, message, outcome: isWrite ? 'unknown' : 'not-applied', details });
+      await this.turn();
     }
   }
 }
