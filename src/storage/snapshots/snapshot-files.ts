@@ -199,9 +199,13 @@ export class SnapshotFiles implements SnapshotStore {
       const id = snapshotOf(name);
       if (id === null || !goes(id)) continue;
       this.#unfinished.delete(id);
-      await this.#files.remove(name).catch((error: Error) => {
-        throw ioFailed(`the snapshot file ${name} could not be deleted`, error);
-      });
+      try {
+        await this.#files.remove(name);
+      } catch (error) {
+        throw error instanceof Error
+          ? ioFailed(`the snapshot file ${name} could not be deleted`, error)
+          : error;
+      }
     }
   }
 
