@@ -136,7 +136,8 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
   });
   await using backup = await openBackup(file);
   const sound = await readFile(file);
-  const data = sound.length - 32 - backup.manifest.bytes;
+  // The chunks follow the header of 20 bytes, which ends with the length of the manifest, and the manifest.
+  const data = 20 + sound.readUInt32BE(16);
   const spoilt = path.join(folder, 'spoilt');
   const spoil = async (bit: number): Promise<string> => {
     const bytes = Buffer.from(sound);
@@ -146,9 +147,12 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
     const isInChunk = place >= 0 && place < backup.manifest.bytes;
     return isInChunk ? `chunk ${Math.floor(place / SNAPSHOT_CHUNK_BYTES)} fails its check` : 'damaged';
   };
-  for (let flip = 0; flip < FLIPS; flip += 1) {
-    // The first flips are in the part before the chunks, which is a small part of the file.
-    const bit = randomInt((flip < FLIPS / 4 ? data : sound.length) * 8);
+  // The first flips are in the part before the chunks, which is a small part of the file.
+  const drawn = Array.from({ length: FLIPS }, (_, flip) =>
+    randomInt((flip < FLIPS / 4 ? data : sound.length) * 8),
+  );
+  const edges = [data, data + backup.manifest.bytes].flatMap((at) => [8 * at - 1, 8 * at]);
+  for (const bit of [...edges, ...drawn]) {
     const named = await spoil(bit);
     const refusal = expect(readState(spoilt, WITHOUT_VALUES), `bit ${bit}`).rejects;
     await refusal.toMatchObject({ code: 'CORRUPT', message: expect.stringContaining(named) });
