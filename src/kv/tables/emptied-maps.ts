@@ -1,5 +1,5 @@
 /**
- * Limits the memory that nearly empty `PassingMap`s keep. Some of them will be full again in a moment and need it.
+ * Limits the memory that nearly empty `SequenceMap`s keep. Some of them will be full again in a moment and need it.
  * Thousands of others may never be. So the maps that were emptied last keep their memory, and the oldest release theirs
  * when the total is too large.
  */
