@@ -4,9 +4,9 @@ import { costlyRequest } from '../support/costly-requests.mjs';
 import { Random } from '../support/random.mjs';
 import { connectRaw } from '../support/raw-client.mjs';
 
-/** @type {typeof import('../../src/wire/client-codec.ts')} */
+/** @type {typeof import('../../src/wire/messages/client-codec.ts')} */
 const { encodeClientMessages } = await import(
-  new URL('../../dist/wire/client-codec.js', import.meta.url).href
+  new URL('../../dist/wire/messages/client-codec.js', import.meta.url).href
 );
 
 const PAUSE_MS = 20;

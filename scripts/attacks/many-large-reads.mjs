@@ -2,9 +2,9 @@ import { connect } from 'quorate';
 
 import { connectRaw } from '../support/raw-client.mjs';
 
-/** @type {typeof import('../../src/wire/client-codec.ts')} */
+/** @type {typeof import('../../src/wire/messages/client-codec.ts')} */
 const { encodeClientMessages } = await import(
-  new URL('../../dist/wire/client-codec.js', import.meta.url).href
+  new URL('../../dist/wire/messages/client-codec.js', import.meta.url).href
 );
 
 const MIB = 1024 * 1024;

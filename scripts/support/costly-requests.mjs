@@ -3,12 +3,12 @@
  * affect each other's data.
  */
 const dist = new URL('../../dist/wire/', import.meta.url);
-/** @type {typeof import('../../src/wire/operation-codec.ts')} */
-const { encodeOperation } = await import(new URL('operation-codec.js', dist).href);
+/** @type {typeof import('../../src/wire/operations/operation-codec.ts')} */
+const { encodeOperation } = await import(new URL('operations/operation-codec.js', dist).href);
 
 /**
  * @typedef {import('./random.mjs').Random} Random
- * @typedef {import('../../src/wire/client-protocol.ts').ClientMessage} ClientMessage
+ * @typedef {import('../../src/wire/messages/client-protocol.ts').ClientMessage} ClientMessage
  * @typedef {import('../../src/kv/contract/operation.ts').Operation} Operation
  * @typedef {import('../../src/kv/contract/operation.ts').AnyQuery} AnyQuery
  * @typedef {import('../../src/kv/contract/operation.ts').KeyRange} KeyRange

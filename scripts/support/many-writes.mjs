@@ -4,10 +4,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { connectRaw } from './raw-client.mjs';
 
 const dist = new URL('../../dist/wire/', import.meta.url);
-/** @type {typeof import('../../src/wire/client-codec.ts')} */
-const { encodeClientMessages } = await import(new URL('client-codec.js', dist).href);
-/** @type {typeof import('../../src/wire/operation-codec.ts')} */
-const { encodeOperation } = await import(new URL('operation-codec.js', dist).href);
+/** @type {typeof import('../../src/wire/messages/client-codec.ts')} */
+const { encodeClientMessages } = await import(new URL('messages/client-codec.js', dist).href);
+/** @type {typeof import('../../src/wire/operations/operation-codec.ts')} */
+const { encodeOperation } = await import(new URL('operations/operation-codec.js', dist).href);
 
 /** @typedef {import('../../src/kv/contract/operation.ts').Operation} Operation */
 

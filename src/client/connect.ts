@@ -1,4 +1,4 @@
-import { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/endpoints.ts';
+import { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';
 import { QuorateError } from '../wire/errors.ts';
 import { connectOptions, shown } from './arguments/checked-options.ts';
 import { Db } from './db.ts';

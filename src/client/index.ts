@@ -9,7 +9,7 @@ import { type ClientOptions, WebSocket } from 'ws';
 
 import { SERVER_FRAME_BYTES_MAX } from '../wire/defaults.ts';
 import type { ErrorCode } from '../wire/errors.ts';
-import { isBytes } from '../wire/is-bytes.ts';
+import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { tlsFailure } from '../wire/tls-failures.ts';
 import { connectOn } from './connect.ts';
 import type { Db } from './db.ts';

@@ -1,7 +1,7 @@
 /** The exports of the package on every platform. `connect` is exported by the index files. */
 export { QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails, Outcome } from '../wire/errors.ts';
-export type { ReadLevel, TopologyMember, WatchFilter } from '../wire/client-protocol.ts';
+export type { ReadLevel, TopologyMember, WatchFilter } from '../wire/messages/client-protocol.ts';
 export { json } from './arguments/codec.ts';
 export type { Codec } from './arguments/codec.ts';
 export type { FenceChoice, Grant, Line } from './arguments/options.ts';
@@ -14,8 +14,8 @@ export type { Job, Queue } from './coordination/queue.ts';
 export type { Semaphore } from './coordination/semaphore.ts';
 export type { FencedPrefixInfo, Fences, Verification } from './coordination/fences.ts';
 export type { Db, Status } from './db.ts';
-export type { EndpointStatus } from './engine/endpoint-status.ts';
-export type { SessionStatus } from './engine/session-keeper.ts';
+export type { EndpointStatus } from './engine/state/endpoint-status.ts';
+export type { SessionStatus } from './engine/sessions/session-keeper.ts';
 export type { Entry, EntryJson } from './arguments/entry.ts';
 export type { Key } from './arguments/keys.ts';
 export type { Keyspace } from './keyspace/keyspace.ts';

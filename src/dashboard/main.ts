@@ -1,19 +1,19 @@
 /** Asks every node once a second and displays the answers. */
-import { Charts } from './charts.ts';
-import { Cluster, type Member } from './cluster.ts';
-import { happeningsIn } from './events.ts';
-import { happeningsView } from './events-view.ts';
-import { startKeysPanel } from './keys-panel.ts';
-import { NodeAccess } from './node-access.ts';
-import { readReport } from './node-report.ts';
-import { linksView, nodesView } from './nodes-view.ts';
-import { paint } from './paint.ts';
-import { Past } from './past.ts';
-import { readPast } from './past-report.ts';
-import { reignsIn } from './leader-periods.ts';
-import { leadersView, minutesShown, timelineOf } from './timeline-view.ts';
-import { judge, type Verdict } from './verdict.ts';
-import { troublesView, verdictView } from './verdict-view.ts';
+import { Charts } from './views/charts.ts';
+import { Cluster, type Member } from './data/cluster.ts';
+import { happeningsIn } from './data/events.ts';
+import { happeningsView } from './views/events-view.ts';
+import { startKeysPanel } from './views/keys-panel.ts';
+import { NodeAccess } from './data/node-access.ts';
+import { readReport } from './data/node-report.ts';
+import { linksView, nodesView } from './views/nodes-view.ts';
+import { paint } from './views/paint.ts';
+import { Past } from './data/past.ts';
+import { readPast } from './data/past-report.ts';
+import { reignsIn } from './data/leader-periods.ts';
+import { leadersView, minutesShown, timelineOf } from './views/timeline-view.ts';
+import { judge, type Verdict } from './data/verdict.ts';
+import { troublesView, verdictView } from './views/verdict-view.ts';
 
 const ASK_EVERY_MS = 1_000;
 const HAPPENINGS_SHOWN = 40;

@@ -3,10 +3,15 @@
  * This file loads neither the SDK nor the node, so that usage errors are printed quickly.
  */
 export { DEFAULT_CLIENT_PORT, DEFAULT_TIMEOUT_MS, TLS_FILES } from '../wire/defaults.ts';
-export { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/endpoints.ts';
+export { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';
 export { ERROR_CODES, QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails } from '../wire/errors.ts';
-export { DRILLS_PREFIX, FAILOVERS_PREFIX, NODE_RECORDS, NODE_RECORDS_MAX } from '../wire/node-records.ts';
-export { nameOf } from '../wire/member-id.ts';
+export {
+  DRILLS_PREFIX,
+  FAILOVERS_PREFIX,
+  NODE_RECORDS,
+  NODE_RECORDS_MAX,
+} from '../wire/keys/node-records.ts';
+export { nameOf } from '../wire/names/member-id.ts';
 export { tlsFailure } from '../wire/tls-failures.ts';
 export { ORDER_HEADER } from '../wire/versions.ts';

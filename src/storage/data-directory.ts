@@ -7,7 +7,7 @@
  */
 import type { Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
-import type { Genesis } from '../wire/peer-protocol.ts';
+import type { Genesis } from '../wire/messages/peer-protocol.ts';
 import type { VersionRange } from '../wire/versions.ts';
 import {
   assertNothingPromised,

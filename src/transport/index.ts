@@ -1,18 +1,23 @@
-export type { HttpRefusal } from './admission.ts';
-export { systemClock } from './clock.ts';
-export type { Cancel, Clock } from './clock.ts';
-export { dialWebSocket } from './dial-socket.ts';
-export type { DialledSocket, DialPeer, FrameSocket } from './frame-socket.ts';
-export { dials, judgeHello, ownHello, SETTINGS_MUST_BE_EQUAL } from './handshake.ts';
-export type { Members, OwnSide, PeerIdentity, Refused, Verdict } from './handshake.ts';
-export type { LinkCounters, LinkEnd } from './link-owner.ts';
-export { certificateOf, nodeNamed, peerContext } from './keys.ts';
-export type { Keys, Shown } from './keys.ts';
-export { listen } from './listener.ts';
-export type { Listener } from './listener.ts';
-export { LISTENER_LIMITS } from './listener-options.ts';
-export type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
-export { PeerLinks } from './peer-links.ts';
+export type { HttpRefusal } from './listener/admission.ts';
+export { systemClock } from './sockets/clock.ts';
+export type { Cancel, Clock } from './sockets/clock.ts';
+export { dialWebSocket } from './sockets/dial-socket.ts';
+export type { DialledSocket, DialPeer, FrameSocket } from './sockets/frame-socket.ts';
+export { dials, judgeHello, ownHello, SETTINGS_MUST_BE_EQUAL } from './peers/handshake.ts';
+export type { Members, OwnSide, PeerIdentity, Refused, Verdict } from './peers/handshake.ts';
+export type { LinkCounters, LinkEnd } from './peers/link-owner.ts';
+export { certificateOf, nodeNamed, peerContext } from './sockets/keys.ts';
+export type { Keys, Shown } from './sockets/keys.ts';
+export { listen } from './listener/listener.ts';
+export type { Listener } from './listener/listener.ts';
+export { LISTENER_LIMITS } from './listener/listener-options.ts';
+export type {
+  AnyRequest,
+  ListenerLimits,
+  ListenerOptions,
+  ListenerStats,
+} from './listener/listener-options.ts';
+export { PeerLinks } from './peers/peer-links.ts';
 export type {
   KnownMembers,
   LinkWarning,
@@ -21,9 +26,9 @@ export type {
   PeerLinksOptions,
   PeerLinksStats,
   PeerStats,
-} from './peer-links-io.ts';
-export { PlaceSeeker } from './place-seeker.ts';
-export type { PlaceSeekerHandlers } from './place-seeker.ts';
-export { SecureDials } from './secure-dials.ts';
-export type { PeerTrust } from './secure-dials.ts';
-export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './socket-options.ts';
+} from './peers/peer-links-io.ts';
+export { PlaceSeeker } from './peers/place-seeker.ts';
+export type { PlaceSeekerHandlers } from './peers/place-seeker.ts';
+export { SecureDials } from './sockets/secure-dials.ts';
+export type { PeerTrust } from './sockets/secure-dials.ts';
+export { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from './sockets/socket-options.ts';

@@ -71,7 +71,7 @@ test('the bundle contains nothing of Node.js, ws or the server, and only msgpack
 
 test('the bundle does not contain the decoders that only nodes need, such as the one for operations', () => {
   const sizes = Object.values(result.metafile.outputs).map(
-    ({ inputs }) => inputs['src/wire/txn-room.ts']?.bytesInOutput ?? 0,
+    ({ inputs }) => inputs['src/wire/operations/txn-room.ts']?.bytesInOutput ?? 0,
   );
   expect(sizes).toEqual([0]);
 });

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import type { Operation } from '../../src/kv/contract/operation.ts';
-import { lineOf, ticketKey } from '../../src/wire/ticket-prefixes.ts';
+import { lineOf, ticketKey } from '../../src/wire/keys/ticket-prefixes.ts';
 import { planCluster, startCluster, type Cluster } from '../support/cluster.ts';
 import { WireClient } from '../support/wire-client.ts';
 import { quorate } from './cli-process.ts';

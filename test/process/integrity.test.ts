@@ -3,7 +3,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
-import { asMemberId } from '../../src/wire/member-id.ts';
+import { asMemberId } from '../../src/wire/names/member-id.ts';
 import type { NodeStatus, RunningNode } from '../../src/server/index.ts';
 import { Nodes, until } from '../support/nodes-inside.ts';
 

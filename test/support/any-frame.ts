@@ -1,8 +1,8 @@
 /** Generates frames with arbitrary values that no real message has. */
-import * as frames from '../../src/wire/frame.ts';
-import type { FrameLimits, Result } from '../../src/wire/frame.ts';
-import type { Shape } from '../../src/wire/shape.ts';
-import type { Wire } from '../../src/wire/wire.ts';
+import * as frames from '../../src/wire/frames/frame.ts';
+import type { FrameLimits, Result } from '../../src/wire/frames/frame.ts';
+import type { Shape } from '../../src/wire/frames/shape.ts';
+import type { Wire } from '../../src/wire/frames/wire.ts';
 
 const anything: Shape<Wire> = { toWire: (value) => value, read: (from) => from.read() };
 

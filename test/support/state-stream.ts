@@ -1,5 +1,5 @@
 import type { StateRow } from '../../src/kv/contract/state-row.ts';
-import { StateRowWriter } from '../../src/wire/state-writer.ts';
+import { StateRowWriter } from '../../src/wire/snapshots/state-writer.ts';
 
 /** Copies of the chunks that contain the rows. The last one is not full. */
 export function stateChunks(rows: Iterable<StateRow>, chunkBytes: number): Uint8Array[] {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { pemOf } from '../../src/cli/certs/authority.ts';
 import { issue } from '../../src/cli/certs/certificate.ts';
 import type { Owned, Subject } from '../../src/cli/certs/certificate.ts';
-import type { Keys } from '../../src/transport/keys.ts';
+import type { Keys } from '../../src/transport/sockets/keys.ts';
 import { TLS_FILES } from '../../src/wire/defaults.ts';
 import type { ForeignAuthority } from './foreign-authorities.ts';
 

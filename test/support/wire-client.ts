@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { WebSocket } from 'ws';
 
 import type { Operation, Query } from '../../src/kv/contract/operation.ts';
-import { decodeServerFrame, encodeClientMessages } from '../../src/wire/client-codec.ts';
-import type { ClientMessage, ServerMessage } from '../../src/wire/client-protocol.ts';
+import { decodeServerFrame, encodeClientMessages } from '../../src/wire/messages/client-codec.ts';
+import type { ClientMessage, ServerMessage } from '../../src/wire/messages/client-protocol.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../src/wire/defaults.ts';
 import { QuorateError } from '../../src/wire/errors.ts';
 import { fromFailedMessage } from '../../src/wire/failures.ts';
-import { encodeOperation } from '../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../src/wire/operations/operation-codec.ts';
 import { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL } from '../../src/wire/versions.ts';
 import type { LocalNode } from './cluster.ts';
 

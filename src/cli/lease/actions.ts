@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Db, LeaseState } from '../../client/index.ts';
 import { keyBytes } from '../../client/arguments/keys.ts';
-import { RENEWALS_PER_TTL } from '../../client/engine/timing.ts';
+import { RENEWALS_PER_TTL } from '../../client/engine/rules/timing.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { cellOf, jsonOf } from '../terminal/bytes-text.ts';
 import { endAll, ofCaller } from '../terminal/callers-rows.ts';

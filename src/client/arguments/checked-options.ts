@@ -2,11 +2,16 @@
  * Checks options. A misspelt or undefined condition must not turn a guarded write into an unguarded one. So unknown
  * names are refused, and a condition that is named must have a value.
  */
-import type { Condition, RevisionFilter, ScanQuery, WantedLevel } from '../../wire/client-protocol.ts';
+import type {
+  Condition,
+  RevisionFilter,
+  ScanQuery,
+  WantedLevel,
+} from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { wantedLevel } from '../../wire/read-level.ts';
-import { REVISION_BOUNDS, type RevisionBound } from '../../wire/revision-bounds.ts';
+import { wantedLevel } from '../../wire/messages/read-level.ts';
+import { REVISION_BOUNDS, type RevisionBound } from '../../wire/operations/revision-bounds.ts';
 import type {
   CallOptions,
   ConnectOptions,

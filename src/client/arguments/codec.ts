@@ -1,7 +1,7 @@
 /** Converts the values of a program to bytes and back. */
 import { QuorateError } from '../../wire/errors.ts';
 import type { Value } from './values.ts';
-import { strictDecoder } from '../../wire/text-coders.ts';
+import { strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 /** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
 export interface Codec<In, Out = In> {

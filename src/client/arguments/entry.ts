@@ -1,8 +1,8 @@
-import type { KvRecord } from '../../wire/client-protocol.ts';
+import type { KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type Codec, withoutMark } from './codec.ts';
 import { keyText } from './keys.ts';
-import { lenientDecoder, strictDecoder } from '../../wire/text-coders.ts';
+import { lenientDecoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 export interface EntryJson {
   readonly key: string;

@@ -1,7 +1,7 @@
 /** Fences: what a program sends with a write to prove that it still holds a lock. */
-import type { Fence } from '../../wire/client-protocol.ts';
+import type { Fence } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { lineOf, ticketKey } from '../../wire/ticket-prefixes.ts';
+import { lineOf, ticketKey } from '../../wire/keys/ticket-prefixes.ts';
 import { wholeNumber } from './checked-options.ts';
 import { keyBytes, keyText } from './keys.ts';
 import type { FenceChoice, Grant, Line } from './options.ts';

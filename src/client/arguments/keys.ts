@@ -9,9 +9,9 @@
  *
  * So the text of every key that a scan returns can be used to read that key again.
  */
-import { isBytes } from '../../wire/is-bytes.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { encoder, strictDecoder } from '../../wire/text-coders.ts';
+import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 /** A string is stored as UTF-8. */
 export type Key = string | Uint8Array;

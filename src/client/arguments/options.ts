@@ -1,5 +1,5 @@
 /** All options of the SDK with their defaults. */
-import type { ReadLevel } from '../../wire/client-protocol.ts';
+import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { Key } from './keys.ts';
 
 /** Options of every call. */

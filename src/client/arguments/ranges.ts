@@ -1,7 +1,7 @@
-import type { KeyRange } from '../../wire/client-protocol.ts';
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { isBytes } from '../../wire/is-bytes.ts';
-import { prefixRange } from '../../wire/ranges.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
 import { shown } from './checked-options.ts';
 import { boundBytes, keyBytes } from './keys.ts';
 import type { Key } from './keys.ts';

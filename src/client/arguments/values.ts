@@ -1,6 +1,6 @@
-import { isBytes } from '../../wire/is-bytes.ts';
+import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { encoder } from '../../wire/text-coders.ts';
+import { encoder } from '../../wire/bytes/text-coders.ts';
 
 /** A string is stored as UTF-8. A lone surrogate, which UTF-8 cannot express, becomes U+FFFD. */
 export type Value = string | Uint8Array;

@@ -1,5 +1,5 @@
 /** Applies a namespace and a codec: adds and removes the key prefix, and encodes and decodes values. */
-import type { KeyRange, KvRecord } from '../../wire/client-protocol.ts';
+import type { KeyRange, KvRecord } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Codec } from './codec.ts';
 import { PLAIN } from './codec.ts';

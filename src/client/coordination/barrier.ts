@@ -1,4 +1,4 @@
-import { TXN_OPERATIONS_MAX } from '../../wire/txn-check.ts';
+import { TXN_OPERATIONS_MAX } from '../../wire/operations/txn-check.ts';
 import { type CallLimits, checkNames, wholeNumber } from '../arguments/checked-options.ts';
 import { type Attempt, attempted, Hold, type HoldOptions, type Tools } from './hold.ts';
 import { lineText, ticketText } from './line.ts';

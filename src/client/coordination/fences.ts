@@ -1,8 +1,8 @@
 /** Fenced prefixes: every write under them needs the token of a lock. */
-import type { Operation, OwnedFence } from '../../wire/client-protocol.ts';
+import type { Operation, OwnedFence } from '../../wire/messages/client-protocol.ts';
 import type { Calls } from '../requests/calls.ts';
 import { checkNames } from '../arguments/checked-options.ts';
-import type { Answer } from '../engine/request.ts';
+import type { Answer } from '../engine/state/request.ts';
 import { type Key, keyBytes, keyText } from '../arguments/keys.ts';
 import type { CallOptions, Grant, Line } from '../arguments/options.ts';
 import { answerOf, replyOf } from '../requests/replies.ts';

@@ -1,7 +1,7 @@
 /** Detects that a holder's ticket was deleted, by any client. Another program may then hold the lock. */
 import { QuorateError } from '../../wire/errors.ts';
 import type { Calls } from '../requests/calls.ts';
-import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/timing.ts';
+import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Lease } from '../leases/lease.ts';
 import { toTarget } from '../arguments/ranges.ts';

@@ -1,5 +1,5 @@
 /**
- * Waits in a line of tickets (wire/ticket-prefixes.ts). A program takes a ticket and holds the lock when no other ticket is
+ * Waits in a line of tickets (wire/keys/ticket-prefixes.ts). A program takes a ticket and holds the lock when no other ticket is
  * before its own:
  *
  *   ~lock/nightly#0000000000000042   holds the lock
@@ -9,7 +9,7 @@
  * Each program watches only the ticket before its own, so that the end of one holder wakes one program.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { lineOf, ticketKey, type LineKind } from '../../wire/ticket-prefixes.ts';
+import { lineOf, ticketKey, type LineKind } from '../../wire/keys/ticket-prefixes.ts';
 import { keyBytes, keyText } from '../arguments/keys.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';

@@ -1,9 +1,9 @@
 /** The deadline and abort signal of a call that waits for other programs, such as `db.lock`. */
-import type { WatchFilter } from '../../wire/client-protocol.ts';
+import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { type Calls, FAREWELL } from '../requests/calls.ts';
 import { type CallLimits, TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
-import { OVERLOADED_RETRY_MS, WATCH_PROGRESS_MS } from '../engine/timing.ts';
+import { OVERLOADED_RETRY_MS, WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { CallOptions } from '../arguments/options.ts';
 import { type Range, toTarget } from '../arguments/ranges.ts';

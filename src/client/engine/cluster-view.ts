@@ -1,9 +1,9 @@
 /** What the nodes have reported about the cluster. */
-import { parseEndpoint, formatEndpoint } from '../../wire/endpoints.ts';
-import type { ClientLimits, Topology, TopologyMember } from '../../wire/client-protocol.ts';
+import { parseEndpoint, formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { ClientLimits, Topology, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Endpoint } from './endpoint.ts';
-import type { Link } from './link.ts';
+import type { Endpoint } from './state/endpoint.ts';
+import type { Link } from './state/link.ts';
 
 /** Wildcard addresses: a node binds them to listen on all interfaces, but a client cannot connect to them. */
 const UNSPECIFIED = new Set(['0.0.0.0', '::']);

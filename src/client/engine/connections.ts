@@ -4,17 +4,17 @@
  *
  *   idle ──► dialing ──► open ──► idle, with a pause that grows with each failure in a row
  */
-import type { ServerMessage, Topology } from '../../wire/client-protocol.ts';
+import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { ClusterView, leaderAmong, whereMembersAre } from './cluster-view.ts';
-import { Endpoint, isForGood } from './endpoint.ts';
-import { brokenProtocol, unreachable, wentSilent } from './failures.ts';
-import { type ConnectionId, Link } from './link.ts';
-import type { Outbox } from './outbox.ts';
-import type { Random } from './retry-policy.ts';
-import { DIAL_MS, DISCOVERED_MS, ENDPOINTS_MAX, type Millis } from './timing.ts';
+import { Endpoint, isForGood } from './state/endpoint.ts';
+import { brokenProtocol, unreachable, wentSilent } from './state/failures.ts';
+import { type ConnectionId, Link } from './state/link.ts';
+import type { Outbox } from './state/outbox.ts';
+import type { Random } from './rules/retry-policy.ts';
+import { DIAL_MS, DISCOVERED_MS, ENDPOINTS_MAX, type Millis } from './rules/timing.ts';
 
 export interface ConnectionsOptions {
   /** At least one `host:port`. */

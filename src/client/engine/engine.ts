@@ -7,24 +7,24 @@
  *
  * Call any number of steps, then `drain` once, so that the requests of one turn share a frame.
  */
-import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/client-protocol.ts';
+import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { Connections, type ConnectionsOptions, type Dial } from './connections.ts';
-import { endpointStatus, type EndpointStatus } from './endpoint-status.ts';
-import type { ConnectionId, Link } from './link.ts';
-import type { WatchId, WatchNews, WatchTerms } from './open-watch.ts';
-import { type Frame, Outbox } from './outbox.ts';
-import type { Asker, Request, Settlement } from './request.ts';
+import { endpointStatus, type EndpointStatus } from './state/endpoint-status.ts';
+import type { ConnectionId, Link } from './state/link.ts';
+import type { WatchId, WatchNews, WatchTerms } from './state/open-watch.ts';
+import { type Frame, Outbox } from './state/outbox.ts';
+import type { Asker, Request, Settlement } from './state/request.ts';
 import { Requests, type RequestsOptions } from './requests.ts';
-import type { Random } from './retry-policy.ts';
-import { routesOver } from './routing.ts';
-import type { SessionStatus } from './session-keeper.ts';
-import { lacksSession } from './session-writes.ts';
-import { LISTEN_MS, type Millis, OWN_PAUSE_MS } from './timing.ts';
+import type { Random } from './rules/retry-policy.ts';
+import { routesOver } from './state/routing.ts';
+import type { SessionStatus } from './sessions/session-keeper.ts';
+import { lacksSession } from './sessions/session-writes.ts';
+import { LISTEN_MS, type Millis, OWN_PAUSE_MS } from './rules/timing.ts';
 import { Watches } from './watches.ts';
-import { wantsLeader, type Work } from './work.ts';
+import { wantsLeader, type Work } from './rules/work.ts';
 
-import * as failures from './failures.ts';
+import * as failures from './state/failures.ts';
 
 export interface EngineOptions extends ConnectionsOptions, RequestsOptions {}
 

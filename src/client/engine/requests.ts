@@ -4,11 +4,11 @@
  */
 import { type QuorateError, untraced } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
-import { type Link, SETTLED } from './link.ts';
-import { OpenRequests } from './open-requests.ts';
-import type { Outbox } from './outbox.ts';
-import { Overtaking } from './overtaking.ts';
-import { ID_RANGES, RequestIds } from './request-ids.ts';
+import { type Link, SETTLED } from './state/link.ts';
+import { OpenRequests } from './state/open-requests.ts';
+import type { Outbox } from './state/outbox.ts';
+import { Overtaking } from './queues/overtaking.ts';
+import { ID_RANGES, RequestIds } from './rules/request-ids.ts';
 import {
   type Answer,
   type Answered,
@@ -20,17 +20,24 @@ import {
   newRequest,
   type Request,
   type Settlement,
-} from './request.ts';
-import { type Random, RetryBudget, retryDelayMs } from './retry-policy.ts';
-import { mayMove, route, type Routes } from './routing.ts';
-import { SessionKeeper, type SessionOptions } from './session-keeper.ts';
-import { hasNumbers, lacksSession, renumber, settleSlot, takeSlot, wordOn } from './session-writes.ts';
-import { answerWithinMs, FAREWELL_MS, type Millis, MOVE_MIN_MS, patienceMs } from './timing.ts';
+} from './state/request.ts';
+import { type Random, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
+import { mayMove, route, type Routes } from './state/routing.ts';
+import { SessionKeeper, type SessionOptions } from './sessions/session-keeper.ts';
+import {
+  hasNumbers,
+  lacksSession,
+  renumber,
+  settleSlot,
+  takeSlot,
+  wordOn,
+} from './sessions/session-writes.ts';
+import { answerWithinMs, FAREWELL_MS, type Millis, MOVE_MIN_MS, patienceMs } from './rules/timing.ts';
 import { wakeUnanswered } from './unanswered.ts';
-import { WaitingRoom } from './waiting-room.ts';
-import { isNeverRefused, isWrite, type Work } from './work.ts';
+import { WaitingRoom } from './queues/waiting-room.ts';
+import { isNeverRefused, isWrite, type Work } from './rules/work.ts';
 
-import * as failures from './failures.ts';
+import * as failures from './state/failures.ts';
 
 export interface RequestsOptions extends SessionOptions {
   /** Whether writes use a session, in which they take effect exactly once. */

@@ -1,7 +1,7 @@
 /** Finds requests that should move to another node, because their node will probably not answer. */
-import type { Link } from './link.ts';
-import type { OpenRequests } from './open-requests.ts';
-import type { Millis } from './timing.ts';
+import type { Link } from './state/link.ts';
+import type { OpenRequests } from './state/open-requests.ts';
+import type { Millis } from './rules/timing.ts';
 
 /** Makes the requests at outdated or silent nodes due for a move. `term` is the newest term with a known leader. */
 export function wakeUnanswered(links: Iterable<Link>, term: number, open: OpenRequests, now: Millis): void {

@@ -1,18 +1,18 @@
 /** All open watches. Each is served by one node, and moves to another node if its node is lost. */
-import type { RequestId, ServerMessage } from '../../wire/client-protocol.ts';
+import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
-import type { Result } from '../../wire/frame.ts';
-import { decodeWatchEvents } from '../../wire/watch-events.ts';
-import { betterError, clientClosed, forgottenHistory, forgottenWatch } from './failures.ts';
-import type { Link } from './link.ts';
-import { OpenWatch, type WatchId, type WatchNews, type WatchTerms } from './open-watch.ts';
-import type { Outbox } from './outbox.ts';
-import { ID_RANGES, RequestIds } from './request-ids.ts';
-import { type Random, retryDelayMs } from './retry-policy.ts';
-import { hasAlternative, type Routes, routeWatch } from './routing.ts';
-import { type Millis, SETTLED_CONNECTION_MS } from './timing.ts';
+import type { Result } from '../../wire/frames/frame.ts';
+import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
+import { betterError, clientClosed, forgottenHistory, forgottenWatch } from './state/failures.ts';
+import type { Link } from './state/link.ts';
+import { OpenWatch, type WatchId, type WatchNews, type WatchTerms } from './state/open-watch.ts';
+import type { Outbox } from './state/outbox.ts';
+import { ID_RANGES, RequestIds } from './rules/request-ids.ts';
+import { type Random, retryDelayMs } from './rules/retry-policy.ts';
+import { hasAlternative, type Routes, routeWatch } from './state/routing.ts';
+import { type Millis, SETTLED_CONNECTION_MS } from './rules/timing.ts';
 
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
 type Failed = Extract<ServerMessage, { type: 'failed' }>;

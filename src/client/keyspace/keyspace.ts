@@ -1,7 +1,7 @@
-import type { Fence, Operation } from '../../wire/client-protocol.ts';
+import type { Fence, Operation } from '../../wire/messages/client-protocol.ts';
 import { KEYS_IN_READ_MAX } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { isReadOnly } from '../../wire/txn-check.ts';
+import { isReadOnly } from '../../wire/operations/txn-check.ts';
 import type { Calls } from '../requests/calls.ts';
 import {
   type CallLimits,
@@ -19,7 +19,7 @@ import {
 } from '../arguments/checked-options.ts';
 import { checkedCodec, type Codec, PLAIN } from '../arguments/codec.ts';
 import { fenceOf, withTicketNamed } from '../arguments/fence.ts';
-import type { Answer } from '../engine/request.ts';
+import type { Answer } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type {

@@ -8,9 +8,9 @@ import type {
   ScanQuery,
   TxnOperation,
   TxnStep as WireStep,
-} from '../../wire/client-protocol.ts';
+} from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { REVISION_BOUNDS } from '../../wire/revision-bounds.ts';
+import { REVISION_BOUNDS } from '../../wire/operations/revision-bounds.ts';
 import {
   DELETE,
   PUT,

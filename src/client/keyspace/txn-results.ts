@@ -1,5 +1,5 @@
 /** Converts the results of a transaction, step by step. */
-import type { StepResult, TxnReply } from '../../wire/client-protocol.ts';
+import type { StepResult, TxnReply } from '../../wire/messages/client-protocol.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { deleteResult, foreign, counterResult, putResult } from '../requests/replies.ts';
 import type { ScanPage, Txn, TxnResult, TxnStep, TxnStepResult } from './txn-types.ts';

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../wire/errors.ts';
 import { TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
-import { RENEWALS_PER_TTL } from '../engine/timing.ts';
+import { RENEWALS_PER_TTL } from '../engine/rules/timing.ts';
 import type { CallOptions } from '../arguments/options.ts';
 
 /** The client functions that a `Lease` needs. */

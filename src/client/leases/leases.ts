@@ -1,8 +1,8 @@
 /** Leases without a handle: they can be read, renewed and revoked by their id. */
-import type { LeaseInfo, Operation } from '../../wire/client-protocol.ts';
+import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { FAREWELL, type Calls } from '../requests/calls.ts';
 import { checkNames, int64, leaseId, wholeNumber } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';

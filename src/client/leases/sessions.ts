@@ -1,6 +1,6 @@
 /** Lists and closes the sessions of all clients, for operators. The SDK opens and renews its own session itself. */
-import type { SessionInfo } from '../../wire/client-protocol.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { Calls } from '../requests/calls.ts';
 import { checkNames, int64 } from '../arguments/checked-options.ts';
 import { loggable } from '../arguments/loggable.ts';

@@ -1,12 +1,12 @@
 /** Sends the requests of all SDK methods, with their deadlines. */
-import type { AnyQuery, Operation, Query } from '../../wire/client-protocol.ts';
+import type { AnyQuery, Operation, Query } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { callLimits, type CallLimits, readTerms } from '../arguments/checked-options.ts';
 import type { Call, Driver } from './driver.ts';
-import type { Answer } from '../engine/request.ts';
-import { FAREWELL_MS } from '../engine/timing.ts';
-import type { Work } from '../engine/work.ts';
+import type { Answer } from '../engine/state/request.ts';
+import { FAREWELL_MS } from '../engine/rules/timing.ts';
+import type { Work } from '../engine/rules/work.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import { readAnswer } from './replies.ts';
 
@@ -28,7 +28,7 @@ export class Calls {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Sends a write that can be refused under overload (wire/write-priority.ts). `make` is not called if it is refused. */
+  /** Sends a write that can be refused under overload (wire/operations/write-priority.ts). `make` is not called if it is refused. */
   writeDeferrable(options: CallOptions, make: () => Operation): Promise<Answer> {
     return this.#begun(options, (limits) => this.driver.refusal(limits) ?? this.#write(make(), limits));
   }

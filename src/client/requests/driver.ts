@@ -1,21 +1,21 @@
 /** Connects the engine with promises, sockets and one timer. */
-import { decodeServerFrame, encodeClientMessages } from '../../wire/client-codec.ts';
-import type { ClientLimits } from '../../wire/client-protocol.ts';
+import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
+import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { AbortWatch } from './abort-watch.ts';
 import type { CallLimits } from '../arguments/checked-options.ts';
 import type { Dial } from '../engine/connections.ts';
 import { Engine, type EngineOptions, type EngineStatus } from '../engine/engine.ts';
-import { abortedAtOnce, queueFull } from '../engine/failures.ts';
-import type { ConnectionId } from '../engine/link.ts';
-import type { WatchId, WatchNews, WatchTerms } from '../engine/open-watch.ts';
-import type { Frame } from '../engine/outbox.ts';
-import { type Answer, settle } from '../engine/request.ts';
-import { FAREWELL_MS } from '../engine/timing.ts';
+import { abortedAtOnce, queueFull } from '../engine/state/failures.ts';
+import type { ConnectionId } from '../engine/state/link.ts';
+import type { WatchId, WatchNews, WatchTerms } from '../engine/state/open-watch.ts';
+import type { Frame } from '../engine/state/outbox.ts';
+import { type Answer, settle } from '../engine/state/request.ts';
+import { FAREWELL_MS } from '../engine/rules/timing.ts';
 import type { WatchStatus } from '../engine/watches.ts';
-import { nameOfWork } from '../engine/work.ts';
-import type { Work } from '../engine/work.ts';
+import { nameOfWork } from '../engine/rules/work.ts';
+import type { Work } from '../engine/rules/work.ts';
 import { dialled, type Platform, type SecureLine, type Socket } from './platform.ts';
 
 /** The longest delay that `setTimeout` accepts, in milliseconds. */

@@ -6,8 +6,8 @@ import type {
   Query,
   RevisionFilter,
   ScanQuery,
-} from '../../wire/client-protocol.ts';
-import type { Answer } from '../engine/request.ts';
+} from '../../wire/messages/client-protocol.ts';
+import type { Answer } from '../engine/state/request.ts';
 import { answerOf, foreign } from './replies.ts';
 
 /** Wraps a read so that it runs at `revision`, with an optional filter. A null revision reads the current state. */

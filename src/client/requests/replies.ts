@@ -1,8 +1,8 @@
 /** Converts the answers of nodes to results. */
-import type { AnyQueryResult, ReadLevel, Reply } from '../../wire/client-protocol.ts';
+import type { AnyQueryResult, ReadLevel, Reply } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
-import type { Answer, ReadAnswer } from '../engine/request.ts';
+import type { Answer, ReadAnswer } from '../engine/state/request.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { loggable } from '../arguments/loggable.ts';
 import type { View } from '../arguments/view.ts';

@@ -1,8 +1,8 @@
 /** Asks the cluster for the outcome of a write that failed with outcome `unknown`. */
-import type { Reply } from '../../wire/client-protocol.ts';
+import type { Reply } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { CallLimits } from '../arguments/checked-options.ts';
 import type { Driver } from './driver.ts';
 import { loggable } from '../arguments/loggable.ts';

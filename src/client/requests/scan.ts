@@ -2,7 +2,7 @@
  * A scan as an async iterable. The next page is fetched while one is read. The first page determines the revision of
  * all others, so a scan shows one moment, however long it takes.
  */
-import type { Bytes, KeyRange, Query } from '../../wire/client-protocol.ts';
+import type { Bytes, KeyRange, Query } from '../../wire/messages/client-protocol.ts';
 import type { ReadTerms, ScanTerms } from '../arguments/checked-options.ts';
 import type { Call } from './driver.ts';
 import type { Entry } from '../arguments/entry.ts';

@@ -1,4 +1,4 @@
-import type { KeyRange } from '../../wire/client-protocol.ts';
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Calls } from '../requests/calls.ts';
 import { checkNames, wholeNumber } from '../arguments/checked-options.ts';

@@ -1,9 +1,9 @@
 /** The options and batches of a watch. */
-import type { WatchFilter } from '../../wire/client-protocol.ts';
+import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkNames, flag, shown, TIMEOUT_MS_MAX, wholeNumber } from '../arguments/checked-options.ts';
 import type { Entry } from '../arguments/entry.ts';
-import { WATCH_PROGRESS_MS } from '../engine/timing.ts';
+import { WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
 
 export interface WatchOptions {
   /**

@@ -1,10 +1,10 @@
-import type { KeyRange } from '../../wire/client-protocol.ts';
+import type { KeyRange } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { WatchEvent as WireEvent } from '../../wire/watch-events.ts';
+import type { WatchEvent as WireEvent } from '../../wire/messages/watch-events.ts';
 import type { Calls } from '../requests/calls.ts';
 import { type CallLimits, readTerms, scanTerms } from '../arguments/checked-options.ts';
 import type { Stream } from '../requests/driver.ts';
-import type { WatchNews } from '../engine/open-watch.ts';
+import type { WatchNews } from '../engine/state/open-watch.ts';
 import type { WatchStatus } from '../engine/watches.ts';
 import type { Key } from '../arguments/keys.ts';
 import type { Page } from '../requests/past.ts';

@@ -4,9 +4,9 @@ import type * as schema from '../schema/lock.ts';
 import { type Call, headerOf } from '../contract/call.ts';
 import { EtcdError, GRPC } from '../contract/status.ts';
 import { changes } from '../link/changes.ts';
-import { execute } from './kv.ts';
+import { execute } from './kv/kv.ts';
 import { enter, firstOf, leave, type Place, rangeOfLine, untilFirst } from './line.ts';
-import { keyValue } from './ranges.ts';
+import { keyValue } from './kv/ranges.ts';
 
 type Response<Type> = Promise<Draft<MessageOf<Type>>>;
 

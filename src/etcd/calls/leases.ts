@@ -7,9 +7,9 @@ import type * as schema from '../schema/lease.ts';
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
 import { Failure } from './failure.ts';
-import { execute } from './kv.ts';
-import { sortedInSteps } from './long-lists.ts';
-import { hasType } from './has-type.ts';
+import { execute } from './kv/kv.ts';
+import { sortedInSteps } from './kv/long-lists.ts';
+import { hasType } from './kv/has-type.ts';
 
 /** etcd raises shorter times silently to this many seconds. */
 const TTL_MIN = 2;

@@ -12,9 +12,9 @@ import { KeyValue, RangeRequest, type RangeResponse } from '../schema/kv.ts';
 import type { Call } from '../contract/call.ts';
 import { EtcdError, GRPC } from '../contract/status.ts';
 import { changes } from '../link/changes.ts';
-import { execute } from './kv.ts';
+import { execute } from './kv/kv.ts';
 import { grant } from './leases.ts';
-import { readRange } from './range.ts';
+import { readRange } from './kv/range.ts';
 
 /** In seconds: what a place lasts if its client has no lease. */
 const LEASE_TTL = 60;

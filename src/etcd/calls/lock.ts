@@ -2,7 +2,7 @@
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
 import type { Call } from '../contract/call.ts';
-import { deleteRange } from './kv.ts';
+import { deleteRange } from './kv/kv.ts';
 import { enter, untilFirst } from './line.ts';
 
 export async function lock(

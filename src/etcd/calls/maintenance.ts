@@ -6,7 +6,7 @@ import { ETCD_VERSION } from '../contract/version.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/cluster.ts';
 import { currentRevision } from './revision.ts';
-import { Snapshot } from './snapshot.ts';
+import { Snapshot } from './kv/snapshot.ts';
 
 const ALL_KEYS = { start: Uint8Array.of(0), end: new Uint8Array(0) };
 const ALL_RECORDS = { most: Infinity, reverse: false, keysOnly: false, filter: undefined };

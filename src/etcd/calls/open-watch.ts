@@ -1,8 +1,8 @@
 import type { KeyRange } from '../../kv/contract/operation.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
-import type { WatchEvent } from '../../wire/watch-events.ts';
-import type { WatchFilter } from '../../wire/client-protocol.ts';
+import type { WatchEvent } from '../../wire/messages/watch-events.ts';
+import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type { Event } from '../schema/kv.ts';
 import type { WatchCreateRequest, WatchResponse } from '../schema/watch.ts';
@@ -10,7 +10,7 @@ import type { WatchEvents, WatchNews } from '../link/node-link.ts';
 import type { Call } from '../contract/call.ts';
 import { fromQuorate, GRPC } from '../contract/status.ts';
 import type { Failure } from './failure.ts';
-import { keyValue, RECORD_BYTES } from './ranges.ts';
+import { keyValue, RECORD_BYTES } from './kv/ranges.ts';
 
 /** What the node may send before the client has taken it. */
 const WINDOW_BYTES = 512 * 1024;

@@ -1,4 +1,4 @@
-import type { ReadLevel } from '../../wire/client-protocol.ts';
+import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { Call } from '../contract/call.ts';
 
 /** Returns the revision of the newest acknowledged write, or a later one. */

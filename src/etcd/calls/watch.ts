@@ -5,7 +5,7 @@ import type { Draft } from '../protobuf/message.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/watch.ts';
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
-import { rangeOf } from './ranges.ts';
+import { rangeOf } from './kv/ranges.ts';
 import { currentRevision, localRevision } from './revision.ts';
 import { Failure } from './failure.ts';
 import { NO_WATCH, OpenWatch, refusal, type WatchStream } from './open-watch.ts';

@@ -1,6 +1,6 @@
 import type { KeyRange } from '../../kv/contract/operation.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
-import type { WatchEvent } from '../../wire/watch-events.ts';
+import type { WatchEvent } from '../../wire/messages/watch-events.ts';
 import type { NodeLink, WatchNews } from './node-link.ts';
 
 const WINDOW_BYTES = 64 * 1024;

@@ -1,11 +1,11 @@
 /** A client of the node, in its process. Numbers the requests, and passes each answer to the call that waits for it. */
-import type { ClientMessage, ServerMessage } from '../../wire/client-protocol.ts';
-import { decodeServerFrame, encodeClientMessages } from '../../wire/client-codec.ts';
+import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { decodeWatchEvents, type WatchEvent } from '../../wire/watch-events.ts';
+import { decodeWatchEvents, type WatchEvent } from '../../wire/messages/watch-events.ts';
 import { LocalSocket } from './local-socket.ts';
 
 type Numbered<Kind extends ClientMessage['type']> = Omit<Extract<ClientMessage, { type: Kind }>, 'id'>;

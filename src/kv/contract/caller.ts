@@ -6,7 +6,7 @@
  *   token:ci            the name of the access token
  *   address:10.0.0.7    the address, where there is neither
  *
- * `wire/callers.ts` makes and checks these texts.
+ * `wire/names/callers.ts` makes and checks these texts.
  */
 export type ClientCaller = `cert:${string}` | `token:${string}` | `address:${string}`;
 

@@ -1,7 +1,7 @@
 import type { Membership } from './membership.ts';
 import type { LogIndex, Term } from './types.ts';
 
-/** An entry that holds a command. Only the state machine interprets `data` (wire/envelope.ts), never the core. */
+/** An entry that holds a command. Only the state machine interprets `data` (wire/log/envelope.ts), never the core. */
 export interface CommandEntry {
   readonly kind: 'command';
   readonly index: LogIndex;

@@ -13,7 +13,7 @@ import type { SecureContext } from 'node:tls';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import { peerContext, SecureDials } from '../../transport/index.ts';
 import type { AnyRequest, Clock, DialPeer, HttpRefusal, Keys, Shown } from '../../transport/index.ts';
-import { callerAt, callerNamed } from '../../wire/callers.ts';
+import { callerAt, callerNamed } from '../../wire/names/callers.ts';
 import { TLS_FILES } from '../../wire/defaults.ts';
 import { certificateFault } from '../../wire/tls-failures.ts';
 import { DASHBOARD_PATHS } from '../http/dashboard-files.ts';

@@ -14,7 +14,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
-import { callerAt } from '../../wire/callers.ts';
+import { callerAt } from '../../wire/names/callers.ts';
 import type { Access } from './access.ts';
 import { Proxies } from './proxies.ts';
 

@@ -1,7 +1,7 @@
 /** The proxies in `trustedProxies`, and the addresses of the clients behind them (callers.ts). */
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
-import { plainAddress } from '../../wire/networks.ts';
+import { plainAddress } from '../../wire/names/networks.ts';
 
 type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
 

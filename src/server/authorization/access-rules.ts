@@ -23,9 +23,9 @@ import { createHash } from 'node:crypto';
 import type { Caller } from '../../kv/contract/caller.ts';
 import { textRange } from '../../kv/tables/key-text.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { NODE_RECORDS } from '../../wire/node-records.ts';
-import { prefixRange } from '../../wire/ranges.ts';
-import { type LineKind, lineOf } from '../../wire/ticket-prefixes.ts';
+import { NODE_RECORDS } from '../../wire/keys/node-records.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
+import { type LineKind, lineOf } from '../../wire/keys/ticket-prefixes.ts';
 import { callerOf } from '../config/caller-weights.ts';
 import { nearest } from '../config/spelling.ts';
 import { parseKeys, parsePattern } from '../config/keys-text.ts';
@@ -182,7 +182,7 @@ function onKeys(...rights: readonly ('read' | 'write')[]): RightForm {
 
 /**
  * Returns the right for locks, elections and similar objects: it grants read and write on the keys that store the
- * object (wire/ticket-prefixes.ts).
+ * object (wire/keys/ticket-prefixes.ts).
  */
 function onLine(kind: LineKind): RightForm {
   const grants = (text: string): readonly Need[] | null => {

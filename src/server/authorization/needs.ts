@@ -23,7 +23,7 @@ import type {
   TxnStep,
   WriteOperation,
 } from '../../kv/contract/operation.ts';
-import { prefixRange } from '../../wire/ranges.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
 
 export type Need =
   | { readonly right: 'read' | 'write'; readonly keys: TextRange }

@@ -4,7 +4,7 @@
  *   ~backup/2026-12-22T10:36:46.123Z
  */
 import type { KeyRange, TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
-import { BACKUPS_PREFIX } from '../../wire/node-records.ts';
+import { BACKUPS_PREFIX } from '../../wire/keys/node-records.ts';
 import { allDated, datedKey } from '../contract/dated-records.ts';
 
 /**

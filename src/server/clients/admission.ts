@@ -11,7 +11,7 @@
 import type { Bytes } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
-import { isDeferrable, isRenewal, keepsAlive } from '../../wire/write-priority.ts';
+import { isDeferrable, isRenewal, keepsAlive } from '../../wire/operations/write-priority.ts';
 import type { CoreTuning } from '../contract/core-tuning.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { ClientRequest, RequestTable, Sender } from '../contract/requests.ts';

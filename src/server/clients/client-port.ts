@@ -5,8 +5,8 @@
  * disconnected.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
-import type { ServerMessage } from '../../wire/client-protocol.ts';
-import { encodeServerMessages } from '../../wire/client-codec.ts';
+import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
+import { encodeServerMessages } from '../../wire/messages/client-codec.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, FrameSocket } from '../../transport/index.ts';
 import { clientFrameBytesMax } from '../../wire/defaults.ts';

@@ -7,10 +7,10 @@ import type { AnyQueryResult, Failure, Reply } from '../../kv/contract/operation
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis, Term } from '../../raft/contract/types.ts';
-import type { ClientMessage, ReadLevel, ServerMessage } from '../../wire/client-protocol.ts';
+import type { ClientMessage, ReadLevel, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
-import { isLinearizable } from '../../wire/read-level.ts';
-import { nameOfOperation } from '../../wire/acknowledged-operation.ts';
+import { isLinearizable } from '../../wire/messages/read-level.ts';
+import { nameOfOperation } from '../../wire/operations/acknowledged-operation.ts';
 import { AuditedRequests } from '../audit/audited-requests.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import { needsOfQuery, needsOfWatch } from '../authorization/needs.ts';

@@ -6,10 +6,10 @@
  */
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 import type { Cancel } from '../../transport/index.ts';
-import { openClientFrame } from '../../wire/client-codec.ts';
-import type { ClientMessage } from '../../wire/client-protocol.ts';
-import type { FrameLimits } from '../../wire/frame.ts';
-import type { OpenFrame } from '../../wire/open-frame.ts';
+import { openClientFrame } from '../../wire/messages/client-codec.ts';
+import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
+import type { FrameLimits } from '../../wire/frames/frame.ts';
+import type { OpenFrame } from '../../wire/frames/open-frame.ts';
 import type { HostClock } from '../contract/host.ts';
 
 /**

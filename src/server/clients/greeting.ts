@@ -1,7 +1,7 @@
 /** The answer to a client's hello. */
-import type { ClientMessage, ServerMessage } from '../../wire/client-protocol.ts';
+import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import { CLIENT_PROTOCOL, negotiate } from '../../wire/versions.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import type { NodeLimits } from '../config/settings.ts';

@@ -2,8 +2,8 @@ import type { MembersInForce } from '../../raft/contract/io.ts';
 import { membersOf } from '../../raft/members/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
-import type { Topology } from '../../wire/client-protocol.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import type { Topology } from '../../wire/messages/client-protocol.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { ClusterFacts } from '../contract/loop-io.ts';
 

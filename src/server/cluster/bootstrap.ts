@@ -22,7 +22,7 @@
  * cluster. The ids differ, so the clusters never mix, and the nodes report the copies (`contested`).
  */
 import type { ErrorCode } from '../../wire/errors.ts';
-import type { Genesis, PeerHello } from '../../wire/peer-protocol.ts';
+import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
 
 export interface BootstrapSelf {
   readonly nodeId: string;

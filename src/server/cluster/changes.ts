@@ -7,7 +7,7 @@ import { membersOf } from '../../raft/members/quorum.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import { FIRST_LEVEL } from '../../wire/versions.ts';
 import { MEMBERS_MAX, name as nameKind } from '../config/kinds.ts';
 import type { SupportedLevels } from './supported-levels.ts';

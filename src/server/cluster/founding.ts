@@ -3,7 +3,7 @@
  * once, with a durable genesis record.
  */
 import type { PeerLinks } from '../../transport/index.ts';
-import type { Genesis, PeerHello } from '../../wire/peer-protocol.ts';
+import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
 import { bootstrapStep, NOT_STARTED } from './bootstrap.ts';
 import type { Bootstrap, BootstrapAction, BootstrapInput, BootstrapSelf } from './bootstrap.ts';
 

@@ -2,7 +2,7 @@
 import type { Identity } from '../../storage/index.ts';
 import type { PeerIdentity, PeerLinksOptions } from '../../transport/index.ts';
 import { peerFrameBytesMax } from '../../wire/defaults.ts';
-import { formatEndpoint } from '../../wire/endpoints.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { LEVELS, type VersionRange } from '../../wire/versions.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { type NodeHost, randomUint32 } from '../contract/host.ts';

@@ -10,9 +10,9 @@
  * So an address gets into the log only after another member has reached the node there.
  */
 import type { MemberId } from '../../raft/contract/types.ts';
-import { parseEndpoint } from '../../wire/endpoints.ts';
-import { nameOf } from '../../wire/member-id.ts';
-import type { PlaceWanted } from '../../wire/peer-protocol.ts';
+import { parseEndpoint } from '../../wire/names/endpoints.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
+import type { PlaceWanted } from '../../wire/messages/peer-protocol.ts';
 import { isLoopback } from '../config/resolve.ts';
 
 interface Heard {

@@ -1,6 +1,6 @@
 /** Opens the data directory of this node, and checks that its cluster is the one in the settings. */
 import { QuorateError } from '../../wire/errors.ts';
-import type { Genesis } from '../../wire/peer-protocol.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { Identity } from '../../storage/index.ts';
 import type { NodeDirectory, NodeHost } from '../contract/host.ts';
 import type { NodeSettings } from '../config/settings.ts';

@@ -18,7 +18,7 @@ import type {
   PlaceSeekerHandlers,
 } from '../../transport/index.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
-import type { Genesis, PlaceWanted } from '../../wire/peer-protocol.ts';
+import type { Genesis, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
 
 export interface PlaceSearchOptions {
   readonly clock: Clock;
@@ -44,7 +44,7 @@ export interface PlaceSearchEffects {
 /**
  * This node stops if peers keep reporting another running process with its name for this long, and for at least twice
  * `everyMs`. A shorter report may be false: a connection to a dead machine can seem alive for up to 30 heartbeats
- * (transport/link-tuning.ts). A real duplicate is reported again every second.
+ * (transport/peers/link-tuning.ts). A real duplicate is reported again every second.
  */
 const RIVAL_MS: Millis = 5_000;
 const RIVAL_SILENT_MS: Millis = 3_000;

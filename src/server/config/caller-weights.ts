@@ -1,7 +1,7 @@
 /** The type of the setting `callerWeights`: `token:fleet=10,address:10.0.0.7=4`, or an object in a file. */
 import { isIP } from 'node:net';
 import type { Caller, CallerWeights, ClientCaller } from '../../kv/contract/caller.ts';
-import { callerAt, isCaller } from '../../wire/callers.ts';
+import { callerAt, isCaller } from '../../wire/names/callers.ts';
 import { integer, type Kind } from './kinds.ts';
 
 /** The range of a weight. A log entry could store more, but a weight of 1000 already gives a share of 99.9 %. */

@@ -10,7 +10,7 @@
 import { isUtf8 } from 'node:buffer';
 import { after, textBytes, type TextRange, textRange } from '../../kv/tables/key-text.ts';
 import type { Bytes } from '../../kv/contract/operation.ts';
-import { prefixRange } from '../../wire/ranges.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
 
 const QUOTED = /^("(?:[^"\\]|\\.)*")(\*?)$/u;
 const PLAIN = /^([^"*][^"*]*)?(\*?)$/u;

@@ -3,7 +3,7 @@
  * returns the value or the rule that it violates.
  */
 import { isIP } from 'node:net';
-import { formatEndpoint } from '../../wire/endpoints.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { HostPort, PeerAddress } from './settings.ts';
 
 export type Parsed<T> =

@@ -1,6 +1,6 @@
 /** Turns the given settings into those that a node can start with. Checks every value, and that they fit together. */
 import { readFile } from 'node:fs/promises';
-import { formatEndpoint } from '../../wire/endpoints.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
 import { GivenSettings } from './sources.ts';

@@ -1,7 +1,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
-import type { ServerMessage } from '../../wire/client-protocol.ts';
+import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../../wire/errors.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from './leader-view.ts';
 
 /**

@@ -49,7 +49,7 @@ export const CORE_LIMITS: AllTuning = {
   appendBytesMax: 64 * 1024,
   /**
    * The size limit of a log entry that batches several requests. It equals the size of an append message and of a frame
-   * (transport/link-tuning.ts).
+   * (transport/peers/link-tuning.ts).
    */
   entryBytesMax: 64 * 1024,
   /**

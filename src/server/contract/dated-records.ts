@@ -5,7 +5,7 @@
  */
 import type { KvRecord, ScanQuery } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import { prefixRange } from '../../wire/ranges.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
 
 /** Returns a query for the keys of all records with this prefix, the oldest first. */
 export function allDated(prefix: string): ScanQuery {

@@ -1,6 +1,6 @@
 import type { MembershipAt } from '../../raft/contract/membership.ts';
-import { memberId } from '../../wire/member-id.ts';
-import type { Genesis } from '../../wire/peer-protocol.ts';
+import { memberId } from '../../wire/names/member-id.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 
 /** Returns the membership in the genesis record, which applies until the members first change. */
 export function genesisMembership(genesis: Genesis): MembershipAt {

@@ -9,7 +9,7 @@ import type { Output } from '../../raft/contract/io.ts';
 import type { Millis, Position } from '../../raft/contract/types.ts';
 import type { DataDirectory } from '../../storage/index.ts';
 import type { Cancel, Clock, DialPeer } from '../../transport/index.ts';
-import type { ReadLevel } from '../../wire/client-protocol.ts';
+import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import type { VersionRange } from '../../wire/versions.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import type { NodeSettings } from '../config/settings.ts';

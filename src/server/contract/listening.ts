@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { FrameSocket, HttpRefusal } from '../../transport/index.ts';
-import type { Endpoint } from '../../wire/endpoints.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 
 /** Authenticates an HTTP/2 (gRPC) call by its headers. Returns its sender, or the refusal. */
 export type SenderOfCall = (headers: IncomingHttpHeaders) => HttpRefusal | CallSender;

@@ -1,5 +1,5 @@
 import type { Explain } from '../../raft/contract/explain.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 
 /**
  * The logger that a node needs: data first, then the message, as in pino. Bytes from the network are never logged at

@@ -2,7 +2,7 @@
 import { recordsIn } from '../../kv/records/answer-size.ts';
 import type { FactResult, Failure, KvRecord, QueryResult, Reply } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import type { ServerMessage } from '../../wire/client-protocol.ts';
+import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 
 /** The estimated encoded size of a message or record without keys and values: its framing, ids and numbers. */
 const OVERHEAD_BYTES = 64;

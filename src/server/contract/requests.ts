@@ -7,8 +7,8 @@ import type { AnyQuery, Bytes } from '../../kv/contract/operation.ts';
 import { EmptiedMaps } from '../../kv/tables/emptied-maps.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { ClientMessage, RequestId, WantedLevel } from '../../wire/client-protocol.ts';
-import { isRenewal } from '../../wire/write-priority.ts';
+import type { ClientMessage, RequestId, WantedLevel } from '../../wire/messages/client-protocol.ts';
+import { isRenewal } from '../../wire/operations/write-priority.ts';
 import type { ConnectionId } from './loop-io.ts';
 import { queryBytes } from './query-bytes.ts';
 

@@ -1,7 +1,7 @@
 /** The conditions for making a leader fail on purpose. */
 import type { PeerStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 
 /** A follower that lags by more log entries than this prevents a drill. Even a busy cluster has fewer in transit. */

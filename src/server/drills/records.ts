@@ -8,7 +8,7 @@
  */
 import type { KvRecord, TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import { DRILLS_PREFIX } from '../../wire/node-records.ts';
+import { DRILLS_PREFIX } from '../../wire/keys/node-records.ts';
 import { allDated } from '../contract/dated-records.ts';
 import type { FaultName } from '../contract/faults.ts';
 

@@ -1,6 +1,6 @@
 /** Logs when the cluster loses its leader and when it has a new one. Most investigations begin with these lines. */
 import type { Millis, Term } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderLoss, LeaderView } from '../contract/leader-view.ts';
 import type { Logger } from '../contract/logger.ts';
 

@@ -2,7 +2,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { LinkWarning } from '../../transport/index.ts';
 import type { HostClock } from '../contract/host.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import { LeaderReports } from './leader-reports.ts';
 import { LinkReports } from './link-reports.ts';
 import type { LeaderLoss } from '../contract/leader-view.ts';

@@ -1,7 +1,7 @@
 /** What the HTTP routes need of the node. */
 import type { EventEmitter } from 'node:events';
 import type { Caller } from '../../kv/contract/caller.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/client-protocol.ts';
+import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { Need } from '../authorization/needs.ts';
 import type { MemberWish } from '../cluster/changes.ts';
 import type { NodeLimits } from '../config/settings.ts';

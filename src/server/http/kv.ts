@@ -11,11 +11,11 @@ import type {
   ScanResult,
 } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import type { ServerMessage } from '../../wire/client-protocol.ts';
+import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage, fromFailure } from '../../wire/failures.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
-import { prefixRange } from '../../wire/ranges.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import { prefixRange } from '../../wire/keys/ranges.ts';
 import { sendBody, sendError, sendJson, sendNotAllowed } from './answers.ts';
 import {
   checkNames,

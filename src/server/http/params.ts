@@ -3,11 +3,11 @@
  * otherwise make a write unconditional.
  */
 import type { Condition, RevisionFilter } from '../../kv/contract/operation.ts';
-import type { WantedLevel } from '../../wire/client-protocol.ts';
+import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
 import { DEFAULT_TIMEOUT_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { wantedLevel } from '../../wire/read-level.ts';
-import { REVISION_BOUNDS, type RevisionBound } from '../../wire/revision-bounds.ts';
+import { wantedLevel } from '../../wire/messages/read-level.ts';
+import { REVISION_BOUNDS, type RevisionBound } from '../../wire/operations/revision-bounds.ts';
 import type { HttpTarget } from './target.ts';
 
 const READ = ['timeoutMs', 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;

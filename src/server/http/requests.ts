@@ -1,11 +1,11 @@
 import type { EventEmitter } from 'node:events';
 import type { Caller } from '../../kv/contract/caller.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/client-protocol.ts';
+import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
-import { BACKUPS_PREFIX } from '../../wire/node-records.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import { BACKUPS_PREFIX } from '../../wire/keys/node-records.ts';
 import { recordBackup } from '../backups/last-backup.ts';
 import { NewestDate } from '../contract/dated-records.ts';
 import { Deferred } from '../contract/deferred.ts';

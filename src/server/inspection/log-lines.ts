@@ -2,8 +2,8 @@
 import type { Entry } from '../../raft/contract/entry.ts';
 import { walkLog } from '../../storage/at-rest/log-walk.ts';
 import type { PlaceAtRest } from '../../storage/at-rest/place-at-rest.ts';
-import { encodedEntryBytes } from '../../wire/entry-codec.ts';
-import { decodeEnvelope } from '../../wire/envelope.ts';
+import { encodedEntryBytes } from '../../wire/log/entry-codec.ts';
+import { decodeEnvelope } from '../../wire/log/envelope.ts';
 
 export interface EntryLine {
   readonly index: number;

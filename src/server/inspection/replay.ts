@@ -10,7 +10,7 @@ import { type KeyValueEngine, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.t
 import { readState } from '../../storage/log/log-records.ts';
 import { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { StateRecord } from '../../storage/log/state-record.ts';
-import { decodeEnvelope } from '../../wire/envelope.ts';
+import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import { offline } from './offline-state.ts';
 import { restoreState } from '../snapshots/restore.ts';
 

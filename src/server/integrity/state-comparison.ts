@@ -8,8 +8,8 @@
  */
 import { STATE_DIGEST_FORMAT } from '../../kv/index.ts';
 import type { LogIndex, MemberId, Position } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/member-id.ts';
-import type { PeerMessage } from '../../wire/peer-protocol.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
+import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
 /** The number of digests kept for each voter, about one a second. A node that lags further is not compared. */
 const KEPT = 32;

@@ -12,8 +12,8 @@
  */
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
-import { nameOf } from '../../wire/member-id.ts';
-import type { PeerMessage } from '../../wire/peer-protocol.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
+import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 import type { RunningCore } from '../contract/core.ts';

@@ -7,7 +7,7 @@ import type { Settled } from '../../raft/contract/io.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../raft/status.ts';
 import type { MemberId, Millis, Ref } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { SpaceKeeper } from '../space/space-keeper.ts';
 import type { TransferRequest } from '../contract/loop-io.ts';

@@ -1,6 +1,6 @@
 import type { Write } from '../../raft/contract/io.ts';
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
-import { peekClusterTime } from '../../wire/envelope.ts';
+import { peekClusterTime } from '../../wire/log/envelope.ts';
 
 /**
  * Cluster time: a millisecond counter that the leader writes into log entries (stamps). A new leader continues from the

@@ -9,10 +9,10 @@
 import type { TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/client-protocol.ts';
+import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
-import { FAILOVERS_PREFIX } from '../../wire/node-records.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import { FAILOVERS_PREFIX } from '../../wire/keys/node-records.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { allDated, datedKey } from '../contract/dated-records.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { LeaderLoss } from '../contract/leader-view.ts';

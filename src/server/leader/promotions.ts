@@ -11,7 +11,7 @@ import type { Membership } from '../../raft/contract/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { PeerStatus, RaftStatus } from '../../raft/status.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
-import { nameOf } from '../../wire/member-id.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 
 /** How often learners are checked. A learner has caught up if it has all that was committed at the previous check. */

@@ -9,8 +9,8 @@
 import type { MemberId, Position } from '../../raft/contract/types.ts';
 import { isLoss } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { memberId, nameOf } from '../../wire/member-id.ts';
-import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/peer-protocol.ts';
+import { memberId, nameOf } from '../../wire/names/member-id.ts';
+import type { Genesis, PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { NodeDirectory, NodeHost } from '../contract/host.ts';
 import type { Logger } from '../contract/logger.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';

@@ -1,6 +1,6 @@
 import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import { incarnationOf, nameOf } from '../../wire/member-id.ts';
+import { incarnationOf, nameOf } from '../../wire/names/member-id.ts';
 
 /** Describes a membership for a log message. Members are named with the start of their incarnation, as in `n3#5f0c`. */
 export function describeMembers({ membership, index, isCommitted }: MembersInForce): string {

@@ -1,6 +1,6 @@
-import { formatEndpoint } from '../../wire/endpoints.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Genesis } from '../../wire/peer-protocol.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import { KeyRanges } from '../authorization/key-ranges.ts';
 import { parseKeys } from '../config/keys-text.ts';
 import { coreTuning } from '../contract/core-tuning.ts';

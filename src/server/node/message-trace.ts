@@ -2,8 +2,8 @@
 import { describeContent } from '../../raft/describe.ts';
 import type { Explain } from '../../raft/contract/explain.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import type { ServerMessage } from '../../wire/client-protocol.ts';
-import type { PeerMessage } from '../../wire/peer-protocol.ts';
+import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
+import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { ConnectionId, LoopEvent } from '../contract/loop-io.ts';
 
 export function traceReceived(trace: Explain, event: LoopEvent): void {

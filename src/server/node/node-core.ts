@@ -10,7 +10,7 @@ import { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Genesis, PeerMessage } from '../../wire/peer-protocol.ts';
+import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { BackgroundPace, HELPING, MAKING } from '../contract/background-pace.ts';
 import { coreTuning } from '../contract/core-tuning.ts';

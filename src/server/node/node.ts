@@ -6,10 +6,10 @@
  * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. It fails
  * if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
-import type { ServerMessage } from '../../wire/client-protocol.ts';
-import type { Endpoint } from '../../wire/endpoints.ts';
+import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { Genesis } from '../../wire/peer-protocol.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import { ClientMemory } from '../clients/client-memory.ts';
 import { ClientPort } from '../clients/client-port.ts';

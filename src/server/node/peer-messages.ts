@@ -1,7 +1,7 @@
 import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
-import type { EncodedRequest } from '../../wire/envelope.ts';
-import type { ForwardResult, PeerMessage } from '../../wire/peer-protocol.ts';
+import type { EncodedRequest } from '../../wire/log/envelope.ts';
+import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
 import { checkRequest } from '../reads/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';

@@ -14,7 +14,7 @@ import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Settled } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId, Millis, Ref } from '../../raft/contract/types.ts';
-import { levelOf } from '../../wire/read-level.ts';
+import { levelOf } from '../../wire/messages/read-level.ts';
 import type { AnswerRoom } from './answer-room.ts';
 import { BoundedReads } from './bounded-reads.ts';
 import type { LeaderView } from '../contract/leader-view.ts';

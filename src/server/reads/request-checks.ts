@@ -8,12 +8,12 @@ import type {
   ReadTxn,
 } from '../../kv/contract/operation.ts';
 import { SESSION_TTL_MS_MAX } from '../../kv/sessions/session-table.ts';
-import { decodeAcknowledged } from '../../wire/acknowledged-operation.ts';
+import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
-import { checkValue } from '../../wire/decoded.ts';
+import { checkValue } from '../../wire/operations/decoded.ts';
 import { KEYS_IN_READ_MAX } from '../../wire/defaults.ts';
-import { NODE_RECORDS } from '../../wire/node-records.ts';
-import { checkTxn, checkTxnSize } from '../../wire/txn-check.ts';
+import { NODE_RECORDS } from '../../wire/keys/node-records.ts';
+import { checkTxn, checkTxnSize } from '../../wire/operations/txn-check.ts';
 import { type Need, needsOf, needsOfQuery } from '../authorization/needs.ts';
 import type { Rights } from '../authorization/rights.ts';
 import type { NodeLimits } from '../config/settings.ts';

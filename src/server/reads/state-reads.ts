@@ -6,7 +6,7 @@ import type { AnyQueryResult } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Steps } from '../../kv/entry/unfinished-entry.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { ReadLevel } from '../../wire/client-protocol.ts';
+import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import { AnswerRoom } from './answer-room.ts';
 import { type EntriesWaiting, LongReads } from './long-reads.ts';
 import type { AnswerMemory, NodeLoopOptions } from '../contract/loop-io.ts';

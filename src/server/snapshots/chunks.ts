@@ -3,9 +3,9 @@ import type { StateMemory } from '../../kv/rows/cold-blocks.ts';
 import { type StateMachine, StateRestorer, type StateRow } from '../../kv/index.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
-import { StateRowReader } from '../../wire/state-codec.ts';
-import { StateRowWriter } from '../../wire/state-writer.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
+import { StateRowReader } from '../../wire/snapshots/state-codec.ts';
+import { StateRowWriter } from '../../wire/snapshots/state-writer.ts';
 
 /**
  * Encodes the rows of a state into chunks of `chunkBytes` bytes; the last may be shorter. A chunk is valid only until

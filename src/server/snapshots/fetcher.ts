@@ -18,7 +18,7 @@ import {
   type SnapshotStore,
 } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { PeerMessage, SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../contract/host.ts';
 import { Backoff } from './backoff.ts';
 import { StateFromChunks } from './chunks.ts';

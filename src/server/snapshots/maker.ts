@@ -15,7 +15,7 @@ import type { LogIndex, Millis, Position, Term } from '../../raft/contract/types
 import type { SnapshotFacts, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
 import type { Cancel } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { BackgroundPace } from '../contract/background-pace.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { StageClock } from '../metrics/stage-clock.ts';

@@ -6,7 +6,7 @@ import type { Caller } from '../../kv/contract/caller.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import { Deferred } from '../contract/deferred.ts';
 
 /** The most snapshots that clients may hold at once. Each may keep an otherwise unneeded snapshot on disk. */

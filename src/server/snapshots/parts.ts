@@ -6,7 +6,7 @@
  *   parts    ├ 64 ┼ 64 ┼ 64 ┼ 64 KiB ┼────┼────┼─── …
  */
 import type { Millis } from '../../raft/contract/types.ts';
-import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import { PARTS_MAX, TransferWindow } from './transfer-window.ts';
 
 export const PARTS_IN_CHUNK = 4;

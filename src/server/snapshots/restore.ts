@@ -7,7 +7,7 @@ import type { StateMachine } from '../../kv/index.ts';
 import type { LogIndex, Position } from '../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { NodeHost } from '../contract/host.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { StateFromChunks } from './chunks.ts';

@@ -5,7 +5,7 @@ import type { Explain } from '../../raft/contract/explain.ts';
 import type { LogIndex, MemberId, Term } from '../../raft/contract/types.ts';
 import type { SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { PeerMessage, SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { BackgroundPace } from '../contract/background-pace.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { StageClock } from '../metrics/stage-clock.ts';

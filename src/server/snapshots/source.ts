@@ -7,7 +7,7 @@ import type { Explain } from '../../raft/contract/explain.ts';
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import { isOfSameEntry, type SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import type { PeerMessage, SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { BackgroundPace } from '../contract/background-pace.ts';
 import type { HostClock } from '../contract/host.ts';
 import { chunkOf, partOf, partsOf } from './parts.ts';

@@ -2,8 +2,8 @@
 import type { Change, ChangePlace } from '../../kv/records/changes.ts';
 import { textBytes } from '../../kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
-import { encodeWatchEvents } from '../../wire/watch-events.ts';
-import type { WatchEvent } from '../../wire/watch-events.ts';
+import { encodeWatchEvents } from '../../wire/messages/watch-events.ts';
+import type { WatchEvent } from '../../wire/messages/watch-events.ts';
 
 /** The estimated encoded size of a watch event without its keys and values. */
 const EVENT_BYTES = 64;

@@ -1,6 +1,6 @@
 /** The reasons why a node refuses or ends a watch. */
 import type { ChangeLog } from '../../kv/records/changes.ts';
-import type { ClientMessage } from '../../wire/client-protocol.ts';
+import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
 import { checkRange, type Refusal } from '../reads/request-checks.ts';
 import type { NodeLimits } from '../config/settings.ts';
 

@@ -1,7 +1,7 @@
 import type { Change, ChangeLog, ChangePlace } from '../../kv/records/changes.ts';
 import { inRange, textRange, type TextRange } from '../../kv/tables/key-text.ts';
 import type { KeyRange } from '../../kv/contract/operation.ts';
-import type { WatchFilter } from '../../wire/client-protocol.ts';
+import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { byRevision } from './batches.ts';
 import type { Reading } from './batches.ts';
 import { COST_PER_CHANGE, FOLLOWERS_PER_PIECE, LOOKS_PER_PIECE } from './costs.ts';

@@ -1,4 +1,4 @@
-import type { RequestId } from '../../wire/client-protocol.ts';
+import type { RequestId } from '../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { Watch } from './watch.ts';
 

@@ -3,7 +3,7 @@ import type { ChangePlace } from '../../kv/records/changes.ts';
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { Revision } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { RequestId, WatchFilter } from '../../wire/client-protocol.ts';
+import type { RequestId, WatchFilter } from '../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 
 /** A range with options. All watches with the same topic get the same bytes. */

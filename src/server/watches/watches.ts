@@ -15,7 +15,7 @@ import type { Change, ChangePlace } from '../../kv/records/changes.ts';
 import { type TextRange, textRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { RequestId } from '../../wire/client-protocol.ts';
+import type { RequestId } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { clientFailure } from '../contract/client-failure.ts';
 import type { LeaderView } from '../contract/leader-view.ts';

@@ -2,7 +2,7 @@ import type { Entry } from '../../raft/contract/entry.ts';
 import type { Operation, Reply } from '../../kv/contract/operation.ts';
 import type { Millis, Position } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import { decodeEnvelope } from '../../wire/envelope.ts';
+import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import type { LoopTap } from '../contract/host.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
 import type { PlacedWrites } from './placed-writes.ts';

@@ -5,7 +5,7 @@
 import { weightOf } from '../../kv/contract/caller.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import { isDeferrable } from '../../wire/write-priority.ts';
+import { isDeferrable } from '../../wire/operations/write-priority.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
 import type { WriteRequest } from '../contract/requests.ts';
@@ -13,7 +13,7 @@ import { asForwardBatches, callerOf, forwardedBytes, type WritePathOptions } fro
 
 /**
  * The most bytes of forwarded writes that may be unanswered by one leader. It is a quarter of the backlog at which a
- * connection drops append messages (transport/link-tuning.ts).
+ * connection drops append messages (transport/peers/link-tuning.ts).
  */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
 

@@ -7,9 +7,9 @@
 import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { LogIndex, Position, Term } from '../../raft/contract/types.ts';
-import { decodeAcknowledged, isOfRange, kindOf } from '../../wire/acknowledged-operation.ts';
-import { ANY_SIZE, requestBytes } from '../../wire/envelope.ts';
-import { KIND } from '../../wire/operation-kinds.ts';
+import { decodeAcknowledged, isOfRange, kindOf } from '../../wire/operations/acknowledged-operation.ts';
+import { ANY_SIZE, requestBytes } from '../../wire/log/envelope.ts';
+import { KIND } from '../../wire/operations/operation-kinds.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Proposal } from './proposal.ts';
 

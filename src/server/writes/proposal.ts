@@ -1,7 +1,7 @@
 /** A write on its way into the log, and who waits for it. */
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
-import type { ForwardResult } from '../../wire/peer-protocol.ts';
-import type { EncodedRequest } from '../../wire/envelope.ts';
+import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
+import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { WriteRequest } from '../contract/requests.ts';
 
 export interface Proposal {

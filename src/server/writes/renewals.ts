@@ -3,7 +3,7 @@
  * clients.
  */
 import type { Millis } from '../../raft/contract/types.ts';
-import { isRenewal } from '../../wire/write-priority.ts';
+import { isRenewal } from '../../wire/operations/write-priority.ts';
 import type { Proposal } from './proposal.ts';
 
 export const RENEWALS_EVERY_MS = 50;

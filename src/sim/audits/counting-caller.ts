@@ -3,14 +3,14 @@
  * it is repeated. If its outcome is unknown, the client asks until it gets an answer.
  */
 import type { Driver } from '../../client/requests/driver.ts';
-import type { Answer } from '../../client/engine/request.ts';
+import type { Answer } from '../../client/engine/state/request.ts';
 import { sequenceOf } from '../../client/requests/resolve.ts';
 import type { Reply } from '../../kv/contract/operation.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import type { Work } from '../../client/engine/work.ts';
+import type { Work } from '../../client/engine/rules/work.ts';
 
 export const COUNTER: Uint8Array = Buffer.from('counter');
 /** The timeouts of increments. The shortest is meant to expire before the SDK retries, leaving the outcome unknown. */

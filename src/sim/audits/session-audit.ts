@@ -6,24 +6,24 @@
  *   requested   1   2   3        the answer to 2 is lost, and 2 is sent again to another node
  *   the log     1   2   2   3    the answers are 1, 2, 2, 3
  */
-import { formatEndpoint } from '../../wire/endpoints.ts';
-import { decodeEnvelope } from '../../wire/envelope.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import { SESSION_LIMITS } from '../../kv/sessions/session-table.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import { Kernel } from '../kernel/kernel.ts';
 import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
 import { Laws } from '../laws/all-laws.ts';
-import { LawBroken } from '../laws/law.ts';
-import type { Observation } from '../laws/law.ts';
+import { LawBroken } from '../laws/model/law.ts';
+import type { Observation } from '../laws/model/law.ts';
 import { Network } from '../network/network.ts';
 import { Weather } from '../network/weather.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import type { World } from '../node/simulated-node.ts';
-import { Archive } from '../swarm/archive.ts';
-import { drawPlan } from '../swarm/draw-plan.ts';
-import { hostsOf, settingsOf } from '../swarm/settings.ts';
-import { ClientMachine, simulatedDriver } from '../workload/simulated-client.ts';
+import { Archive } from '../swarm/checks/archive.ts';
+import { drawPlan } from '../swarm/plan/draw-plan.ts';
+import { hostsOf, settingsOf } from '../swarm/plan/settings.ts';
+import { ClientMachine, simulatedDriver } from '../workload/recording/simulated-client.ts';
 import { CountingCaller } from './counting-caller.ts';
 import type { Counts } from './counting-caller.ts';
 

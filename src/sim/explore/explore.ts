@@ -1,4 +1,4 @@
-import { asMemberId } from '../../wire/member-id.ts';
+import { asMemberId } from '../../wire/names/member-id.ts';
 import { Automaton } from './automaton.ts';
 import type { NodeState } from './states.ts';
 import { BUDGETS, type Bounds } from './bounds.ts';

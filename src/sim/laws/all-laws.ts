@@ -1,25 +1,25 @@
 import type { MemberId } from '../../raft/index.ts';
-import { AppliedInOrder } from './applied-in-order.ts';
-import { CaughtUpVoters } from './caught-up-voters.ts';
-import { CommitHistory } from './commit-history.ts';
-import { CommitsOwnTerm } from './commits-own-term.ts';
-import { CommittedOnQuorum } from './committed-on-quorum.ts';
-import { Durability } from './durability.ts';
-import { ElectionSafety } from './election-safety.ts';
-import { EqualDigests } from './equal-digests.ts';
-import { type Law, LawBroken, type Observation, type ObservationType } from './law.ts';
-import { KeepsItsCluster } from './keeps-its-cluster.ts';
-import { LeaderAppendOnly } from './leader-append-only.ts';
-import { LeaderCompleteness } from './leader-completeness.ts';
-import { LogMatching } from './log-matching.ts';
-import { MessageBudget, type MessageBudgetOptions } from './message-budget.ts';
-import { NeverBack } from './monotonic-state.ts';
-import { PayloadHashes } from './payload-hash.ts';
-import { PromiseBeforeFsync } from './promise-before-fsync.ts';
-import { ReadsAsWritten } from './reads-as-written.ts';
-import { ShadowLogs } from './shadow-logs.ts';
-import { StateMachineSafety } from './state-machine-safety.ts';
-import { VotesForAsGood } from './election-restriction.ts';
+import { AppliedInOrder } from './raft/applied-in-order.ts';
+import { CaughtUpVoters } from './raft/caught-up-voters.ts';
+import { CommitHistory } from './model/commit-history.ts';
+import { CommitsOwnTerm } from './raft/commits-own-term.ts';
+import { CommittedOnQuorum } from './raft/committed-on-quorum.ts';
+import { Durability } from './disks/durability.ts';
+import { ElectionSafety } from './raft/election-safety.ts';
+import { EqualDigests } from './service/equal-digests.ts';
+import { type Law, LawBroken, type Observation, type ObservationType } from './model/law.ts';
+import { KeepsItsCluster } from './disks/keeps-its-cluster.ts';
+import { LeaderAppendOnly } from './raft/leader-append-only.ts';
+import { LeaderCompleteness } from './raft/leader-completeness.ts';
+import { LogMatching } from './raft/log-matching.ts';
+import { MessageBudget, type MessageBudgetOptions } from './raft/message-budget.ts';
+import { NeverBack } from './raft/monotonic-state.ts';
+import { PayloadHashes } from './model/payload-hash.ts';
+import { PromiseBeforeFsync } from './disks/promise-before-fsync.ts';
+import { ReadsAsWritten } from './disks/reads-as-written.ts';
+import { ShadowLogs } from './model/shadow-logs.ts';
+import { StateMachineSafety } from './raft/state-machine-safety.ts';
+import { VotesForAsGood } from './raft/election-restriction.ts';
 
 /** The records that several laws read. Each observation updates them before any law sees that observation. */
 export interface Books {

@@ -7,7 +7,7 @@
  * also left out.
  */
 import { checkAssumptions } from './history/assumptions.ts';
-import { isLinearizable } from '../../wire/read-level.ts';
+import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { describeOperation, timeText } from './history/describe.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { grantedBy, leaseEnds } from './lease-ends.ts';

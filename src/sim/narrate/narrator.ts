@@ -9,9 +9,9 @@
  *   [    900.0] n1 ! ends
  */
 import type { LogIndex, MemberId, Message, RaftStatus } from '../../raft/index.ts';
-import type { Observation } from '../laws/law.ts';
-import { PerNode } from '../laws/per-node.ts';
-import { ShadowLogs } from '../laws/shadow-logs.ts';
+import type { Observation } from '../laws/model/law.ts';
+import { PerNode } from '../laws/model/per-node.ts';
+import { ShadowLogs } from '../laws/model/shadow-logs.ts';
 import { applies, at, hears, isBeat, sends, votes, writes } from './sentences.ts';
 
 /** Matches the leading zeros of an incarnation, so that the trace shows `n3#2` for the node's second directory. */

@@ -1,5 +1,5 @@
 import type { Entry, LogIndex, MemberId, Message, Position, Write } from '../../raft/index.ts';
-import type { NodeShadow } from '../laws/shadow-logs.ts';
+import type { NodeShadow } from '../laws/model/shadow-logs.ts';
 
 /**
  * Describes a sent message as the words before and after its receiver, so that a sentence can list several receivers.

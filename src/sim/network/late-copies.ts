@@ -3,8 +3,12 @@
  * the same client. This simulates a write that was delayed in the network while the client retried it at another node.
  * The session must keep the duplicate from changing anything. Writes outside of sessions are never duplicated.
  */
-import { decodeClientFrame, decodeServerFrame, encodeClientMessages } from '../../wire/client-codec.ts';
-import type { ClientMessage } from '../../wire/client-protocol.ts';
+import {
+  decodeClientFrame,
+  decodeServerFrame,
+  encodeClientMessages,
+} from '../../wire/messages/client-codec.ts';
+import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
 import type { SimulatedSocket } from './simulated-socket.ts';
 
 type Write = Extract<ClientMessage, { type: 'write' }>;

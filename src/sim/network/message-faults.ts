@@ -2,8 +2,8 @@
  * Loses, duplicates, reorders and delays Raft messages, like an unreliable network. TCP hides such faults, but the Raft
  * core must not depend on TCP. The other peer messages in a frame rely on ordered delivery and are left unchanged.
  */
-import { decodePeerFrame, encodePeerMessages } from '../../wire/peer-codec.ts';
-import type { PeerMessage } from '../../wire/peer-protocol.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
+import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { MessageFaults } from './weather.ts';
 

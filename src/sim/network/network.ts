@@ -6,8 +6,8 @@
  * - When a process is killed, its host closes its connections, and the other side notices after a delay.
  * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
  */
-import { formatEndpoint } from '../../wire/endpoints.ts';
-import type { Endpoint } from '../../wire/endpoints.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { TraceHash } from '../kernel/trace-hash.ts';

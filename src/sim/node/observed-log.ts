@@ -9,8 +9,8 @@ import type { MemberId } from '../../raft/contract/types.ts';
 import type { LogStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Kernel } from '../kernel/kernel.ts';
-import { LawBroken, type Observation } from '../laws/law.ts';
-import { READS_AS_WRITTEN } from '../laws/reads-as-written.ts';
+import { LawBroken, type Observation } from '../laws/model/law.ts';
+import { READS_AS_WRITTEN } from '../laws/disks/reads-as-written.ts';
 import type { Incarnation } from './incarnation.ts';
 
 const PAGE_BYTES = 4 * 1024 * 1024;

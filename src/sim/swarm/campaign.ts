@@ -1,8 +1,8 @@
 /** Runs many seeds one after another and adds up the results. */
 import { breachOf } from './minimise.ts';
-import { drawPlan } from './draw-plan.ts';
-import type { PlanOptions } from './draw-plan.ts';
-import type { Plan } from './plan.ts';
+import { drawPlan } from './plan/draw-plan.ts';
+import type { PlanOptions } from './plan/draw-plan.ts';
+import type { Plan } from './plan/plan.ts';
 import { runPlan } from './simulation.ts';
 import type { RunResult } from './run-result.ts';
 

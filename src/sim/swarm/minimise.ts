@@ -2,8 +2,8 @@
  * Finds the shortest schedule of faults that still breaks the same law (delta debugging, Zeller and Hildebrandt 2002).
  * Each kind of fault has its own random stream, so removing one changes the rest of the history as little as possible.
  */
-import { LawBroken } from '../laws/law.ts';
-import type { Plan } from './plan.ts';
+import { LawBroken } from '../laws/model/law.ts';
+import type { Plan } from './plan/plan.ts';
 import { runPlan } from './simulation.ts';
 
 /** Returns the name of the broken law, or the first line of another error. */

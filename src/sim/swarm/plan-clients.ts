@@ -1,13 +1,13 @@
 /** Creates the clients of a plan. */
 import type { RandomSource } from '../kernel/random.ts';
-import type { LockBook } from '../laws/locks.ts';
+import type { LockBook } from '../laws/service/locks.ts';
 import { hireCrew } from '../workload/all-clients.ts';
 import type { AllClients } from '../workload/all-clients.ts';
-import type { Recording } from '../workload/recorded-caller.ts';
-import type { ClientWorld } from '../workload/simulated-client.ts';
-import { aheadMs } from './clock-grace.ts';
-import type { Plan } from './plan.ts';
-import { hostsOf } from './settings.ts';
+import type { Recording } from '../workload/recording/recorded-caller.ts';
+import type { ClientWorld } from '../workload/recording/simulated-client.ts';
+import { aheadMs } from './plan/clock-grace.ts';
+import type { Plan } from './plan/plan.ts';
+import { hostsOf } from './plan/settings.ts';
 
 /** The longest timeout that the simulated clients give to an ordinary request. */
 export const ANSWER_MS_MAX = 5_000;

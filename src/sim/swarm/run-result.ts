@@ -1,5 +1,5 @@
 /** The result of a run in which no law was broken. */
-import type { LeaseTimes } from '../laws/lease-times.ts';
+import type { LeaseTimes } from '../laws/service/lease-times.ts';
 import type { History } from '../linearizability/index.ts';
 
 export interface RunResult {

@@ -3,21 +3,21 @@
  * would expose answers delivered to the wrong client. Some machines know only one or two nodes, which must forward
  * their requests.
  */
-import type { WantedLevel } from '../../wire/client-protocol.ts';
+import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
-import type { LockBook } from '../laws/locks.ts';
-import { anyCaller } from './callers.ts';
+import type { LockBook } from '../laws/service/locks.ts';
+import { anyCaller } from './recording/callers.ts';
 import { FloodClients } from './flood-clients.ts';
 import { BulkClient } from './bulk-client.ts';
 import { LeaseHolder } from './lease-holder.ts';
 import type { HolderWorld } from './lease-holder.ts';
 import { LockHolder } from './lock-holder.ts';
-import type { Recording } from './recorded-caller.ts';
-import { RecordedClient } from './recorded-client.ts';
-import type { Pace } from './recorded-client.ts';
+import type { Recording } from './recording/recorded-caller.ts';
+import { RecordedClient } from './recording/recorded-client.ts';
+import type { Pace } from './recording/recorded-client.ts';
 import { SessionVisitor } from './session-visitor.ts';
-import { ClientMachine, simulatedDriver } from './simulated-client.ts';
-import type { ClientWorld } from './simulated-client.ts';
+import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
+import type { ClientWorld } from './recording/simulated-client.ts';
 import { UnfencedWriter } from './unfenced-writer.ts';
 import { Watcher } from './watcher.ts';
 

@@ -6,17 +6,17 @@
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { KeyRange, Operation, PutOperation, Query, TxnStep } from '../../kv/contract/operation.ts';
-import type { WantedLevel } from '../../wire/client-protocol.ts';
+import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { LawBroken } from '../laws/law.ts';
-import { bytes, get } from './keys.ts';
-import { atSomeLevel } from './levels.ts';
-import type { Asked } from './operations.ts';
-import { leaseGrant, leaseOf, Program } from './program.ts';
-import { RecordedCaller } from './recorded-caller.ts';
-import type { Recording } from './recorded-caller.ts';
-import type { Pace } from './recorded-client.ts';
-import { ClientLoop } from './client-loop.ts';
+import { LawBroken } from '../laws/model/law.ts';
+import { bytes, get } from './requests/keys.ts';
+import { atSomeLevel } from './requests/levels.ts';
+import type { Asked } from './requests/operations.ts';
+import { leaseGrant, leaseOf, Program } from './recording/program.ts';
+import { RecordedCaller } from './recording/recorded-caller.ts';
+import type { Recording } from './recording/recorded-caller.ts';
+import type { Pace } from './recording/recorded-client.ts';
+import { ClientLoop } from './recording/client-loop.ts';
 
 const KEYS = 160;
 /** The most puts in one transaction. It leaves room for other steps within the limit of 128 operations. */

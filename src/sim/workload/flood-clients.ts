@@ -5,10 +5,10 @@
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { bytes, get } from './keys.ts';
-import type { Asked } from './operations.ts';
-import { RecordedCaller } from './recorded-caller.ts';
-import type { Recording } from './recorded-caller.ts';
+import { bytes, get } from './requests/keys.ts';
+import type { Asked } from './requests/operations.ts';
+import { RecordedCaller } from './recording/recorded-caller.ts';
+import type { Recording } from './recording/recorded-caller.ts';
 
 const MEMBERS = 14;
 const READ_PERCENT = 25;

@@ -10,13 +10,13 @@
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
-import { LawBroken } from '../laws/law.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
+import { LawBroken } from '../laws/model/law.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { CALL_MS, leaseGrant, leaseOf, Program } from './program.ts';
-import { RecordedCaller } from './recorded-caller.ts';
-import type { Recording } from './recorded-caller.ts';
-import { ClientLoop } from './client-loop.ts';
+import { CALL_MS, leaseGrant, leaseOf, Program } from './recording/program.ts';
+import { RecordedCaller } from './recording/recorded-caller.ts';
+import type { Recording } from './recording/recorded-caller.ts';
+import { ClientLoop } from './recording/client-loop.ts';
 
 const TTLS_MS = [150, 600, 2_000] as const;
 const RENEWALS_MAX = 6;

@@ -20,16 +20,16 @@ import type {
   ScanQuery,
 } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import { ticketKey } from '../../wire/ticket-prefixes.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import { ticketKey } from '../../wire/keys/ticket-prefixes.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { LockBook } from '../laws/locks.ts';
-import { COUNT, GUARD, LAST, LINE, SUM, TICKETS } from './guarded.ts';
-import { bytes, get } from './keys.ts';
-import { CALL_MS, leaseGrant, leaseOf, Program } from './program.ts';
-import { RecordedCaller } from './recorded-caller.ts';
-import type { Recording } from './recorded-caller.ts';
-import { ClientLoop } from './client-loop.ts';
+import type { LockBook } from '../laws/service/locks.ts';
+import { COUNT, GUARD, LAST, LINE, SUM, TICKETS } from './requests/guarded.ts';
+import { bytes, get } from './requests/keys.ts';
+import { CALL_MS, leaseGrant, leaseOf, Program } from './recording/program.ts';
+import { RecordedCaller } from './recording/recorded-caller.ts';
+import type { Recording } from './recording/recorded-caller.ts';
+import { ClientLoop } from './recording/client-loop.ts';
 
 const TTLS_MS = [600, 1_500, 3_000] as const;
 const UPDATES_MAX = 6;

@@ -2,11 +2,11 @@
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Operation } from '../../kv/contract/operation.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
-import { bytes, get } from './keys.ts';
-import { RecordedCaller } from './recorded-caller.ts';
-import type { Recording } from './recorded-caller.ts';
-import { ClientMachine, simulatedDriver } from './simulated-client.ts';
-import type { ClientWorld } from './simulated-client.ts';
+import { bytes, get } from './requests/keys.ts';
+import { RecordedCaller } from './recording/recorded-caller.ts';
+import type { Recording } from './recording/recorded-caller.ts';
+import { ClientMachine, simulatedDriver } from './recording/simulated-client.ts';
+import type { ClientWorld } from './recording/simulated-client.ts';
 
 export interface ProbedNode {
   readonly id: string;

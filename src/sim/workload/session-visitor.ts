@@ -4,9 +4,9 @@
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { encodeOperation } from '../../wire/operation-codec.ts';
+import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { Recording } from './recorded-caller.ts';
+import type { Recording } from './recording/recorded-caller.ts';
 
 const TTLS_MS = [100, 1_000, 10_000] as const;
 const CALL_MS = 1_000;

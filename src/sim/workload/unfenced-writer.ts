@@ -5,15 +5,15 @@
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation.ts';
-import { lineOf } from '../../wire/ticket-prefixes.ts';
+import { lineOf } from '../../wire/keys/ticket-prefixes.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import type { LockBook } from '../laws/locks.ts';
-import { COUNT, GUARDED, LINE, SUM } from './guarded.ts';
-import { bytes, get, one } from './keys.ts';
-import { CALL_MS, Program } from './program.ts';
-import { RecordedCaller } from './recorded-caller.ts';
-import type { Recording } from './recorded-caller.ts';
-import { ClientLoop } from './client-loop.ts';
+import type { LockBook } from '../laws/service/locks.ts';
+import { COUNT, GUARDED, LINE, SUM } from './requests/guarded.ts';
+import { bytes, get, one } from './requests/keys.ts';
+import { CALL_MS, Program } from './recording/program.ts';
+import { RecordedCaller } from './recording/recorded-caller.ts';
+import type { Recording } from './recording/recorded-caller.ts';
+import { ClientLoop } from './recording/client-loop.ts';
 
 const AWAY_MS_MAX = 1_500;
 /** The line of a second lock, which no client ever takes, so that no token is valid for it. */

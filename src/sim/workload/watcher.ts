@@ -1,23 +1,23 @@
 /**
- * A client that watches a range and records all notifications for the check at the end (laws/watches.ts). It speaks the
+ * A client that watches a range and records all notifications for the check at the end (laws/service/watches.ts). It speaks the
  * wire protocol directly, so that it can grant flow-control credit late and switch nodes at random. After each
  * interruption it resumes after the last revision that it received completely.
  */
 import type { KeyRange, Revision } from '../../kv/contract/operation.ts';
-import { decodeServerFrame, encodeClientMessages } from '../../wire/client-codec.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/client-protocol.ts';
+import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
+import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
-import { parseEndpoint } from '../../wire/endpoints.ts';
+import { parseEndpoint } from '../../wire/names/endpoints.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { decodeWatchEvents } from '../../wire/watch-events.ts';
-import type { WatchEvent } from '../../wire/watch-events.ts';
+import { decodeWatchEvents } from '../../wire/messages/watch-events.ts';
+import type { WatchEvent } from '../../wire/messages/watch-events.ts';
 import type { RandomStream } from '../kernel/random.ts';
-import { LawBroken } from '../laws/law.ts';
-import { type WatchSight, type WatchStory, wordsOf } from '../laws/watches.ts';
+import { LawBroken } from '../laws/model/law.ts';
+import { type WatchSight, type WatchStory, wordsOf } from '../laws/service/watches.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
-import { anyRange, member, one, SET } from './keys.ts';
-import { ClientMachine } from './simulated-client.ts';
-import type { ClientWorld } from './simulated-client.ts';
+import { anyRange, member, one, SET } from './requests/keys.ts';
+import { ClientMachine } from './recording/simulated-client.ts';
+import type { ClientWorld } from './recording/simulated-client.ts';
 
 type Events = Extract<ServerMessage, { type: 'events' }>;
 

@@ -14,8 +14,8 @@
  */
 import { hash } from 'node:crypto';
 import type { LogIndex, Term } from '../../raft/contract/types.ts';
-import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
-import { getUint53, setUint53 } from '../../wire/uint53.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
+import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
 
 export const HASH_BYTES = 16;
 export const CHAIN_POINT_BYTES = 16 + HASH_BYTES;

@@ -1,6 +1,6 @@
-/** Byte offset of the cluster time in a command's envelope (wire/envelope.ts). */
-import { ENVELOPE_FORMAT } from '../../wire/envelope.ts';
-import { getUint53, UINT53_BYTES } from '../../wire/uint53.ts';
+/** Byte offset of the cluster time in a command's envelope (wire/log/envelope.ts). */
+import { ENVELOPE_FORMAT } from '../../wire/log/envelope.ts';
+import { getUint53, UINT53_BYTES } from '../../wire/bytes/uint53.ts';
 
 const TIME_AT = 2;
 

@@ -5,7 +5,7 @@
  */
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import type { Genesis, GenesisVoter } from '../../wire/peer-protocol.ts';
+import type { Genesis, GenesisVoter } from '../../wire/messages/peer-protocol.ts';
 import { corrupt, unsupported } from '../contract/refusals.ts';
 import { isHexId, isObject, type JsonObject, parseSealedJson, sealJson } from '../contract/sealed-json.ts';
 import { sealState } from '../contract/sealed.ts';

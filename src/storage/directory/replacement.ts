@@ -13,7 +13,7 @@
  * ever acknowledged. Until then `lost/` may be the last copy.
  */
 import { QuorateError } from '../../wire/errors.ts';
-import { memberId } from '../../wire/member-id.ts';
+import { memberId } from '../../wire/names/member-id.ts';
 import { LOST_FOLDER } from './folder.ts';
 import { decodeIdentity, IDENTITY_FILE, type Identity, type Replaced } from './identity.ts';
 import type { Place } from '../contract/interfaces.ts';

@@ -9,7 +9,7 @@
  *         41   first term        8 bytes
  *         49   last index        8 bytes
  *         57   last term         8 bytes
- *         65   entries           wire/entry-codec.ts
+ *         65   entries           wire/log/entry-codec.ts
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex, Term } from '../../raft/contract/types.ts';
@@ -18,8 +18,8 @@ import {
   encodedEntriesBytes,
   encodedEntryBytes,
   encodeEntriesInto,
-} from '../../wire/entry-codec.ts';
-import { getUint53, setUint53 } from '../../wire/uint53.ts';
+} from '../../wire/log/entry-codec.ts';
+import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
 import {
   CHAIN_POINT_BYTES,
   type ChainPoint,

@@ -5,7 +5,7 @@
  *   'b' index 's'   a state record, by the index at which the log ended
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
-import { getUint53, setUint53, UINT53_BYTES } from '../../wire/uint53.ts';
+import { getUint53, setUint53, UINT53_BYTES } from '../../wire/bytes/uint53.ts';
 
 const BLOCK_TAG = 0x62;
 const BLOCK_KEY_BYTES = 1 + UINT53_BYTES;

@@ -5,7 +5,7 @@
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
-import { encodedEntryBytes } from '../../wire/entry-codec.ts';
+import { encodedEntryBytes } from '../../wire/log/entry-codec.ts';
 import { BLOCK_VERSION, type Block, decodeBlock } from './block-codec.ts';
 import { samePoint } from '../contract/chain.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';

@@ -12,8 +12,8 @@
  *        109   voted for         the rest, UTF-8; empty if there was no vote
  */
 import type { HardState, LogIndex } from '../../raft/contract/types.ts';
-import { asMemberId } from '../../wire/member-id.ts';
-import { getUint53, setUint53 } from '../../wire/uint53.ts';
+import { asMemberId } from '../../wire/names/member-id.ts';
+import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
 import { BLOCK_VERSION } from './block-codec.ts';
 import {
   CHAIN_POINT_BYTES,

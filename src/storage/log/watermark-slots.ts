@@ -8,7 +8,7 @@
  *         21   end               32 bytes, a chain point
  *         53   zeros to 4096
  */
-import { getUint53, setUint53 } from '../../wire/uint53.ts';
+import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
 import { type ChainPoint, readChainPoint, writeChainPoint } from '../contract/chain.ts';
 import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
 

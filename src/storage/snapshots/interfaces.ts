@@ -1,5 +1,5 @@
 /** The snapshot interfaces that the rest of the node uses. */
-import type { SnapshotManifest } from '../../wire/peer-protocol.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 
 export type { SnapshotManifest };
 

@@ -1,5 +1,5 @@
-import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/client-protocol.ts';
-import { levelOf } from '../../../src/wire/read-level.ts';
+import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
+import { levelOf } from '../../../src/wire/messages/read-level.ts';
 
 /** How a node reacts to its oldest open request. */
 export type Reaction = 'answer' | 'refuse' | 'doubt' | 'overload' | 'turn-away' | 'ignore';

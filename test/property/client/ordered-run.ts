@@ -1,12 +1,12 @@
 import { Engine, type Output } from '../../../src/client/engine/engine.ts';
-import type { Settlement } from '../../../src/client/engine/request.ts';
-import type { Operation, ServerMessage } from '../../../src/wire/client-protocol.ts';
+import type { Settlement } from '../../../src/client/engine/state/request.ts';
+import type { Operation, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EventQueue } from '../raft/event-queue.ts';
 import { Random } from '../raft/random.ts';
 import { StoreCluster, type StoreNode } from './store-cluster.ts';
-import type { Work } from '../../../src/client/engine/work.ts';
+import type { Work } from '../../../src/client/engine/rules/work.ts';
 
 export type Event =
   | {

@@ -1,9 +1,9 @@
 import { Engine, type Output } from '../../../src/client/engine/engine.ts';
-import type { Settlement } from '../../../src/client/engine/request.ts';
-import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/client-protocol.ts';
+import type { Settlement } from '../../../src/client/engine/state/request.ts';
+import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import { answerTo, ModelNode, type Reaction } from './model-node.ts';
-import type { Work } from '../../../src/client/engine/work.ts';
+import type { Work } from '../../../src/client/engine/rules/work.ts';
 
 export type Event =
   | { readonly type: 'submit'; readonly work: number; readonly timeoutMs: number }

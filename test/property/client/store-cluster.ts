@@ -1,17 +1,17 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { decodeAcknowledged } from '../../../src/wire/acknowledged-operation.ts';
+import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type {
   ClientMessage,
   Operation,
   Reply,
   ServerMessage,
   Topology,
-} from '../../../src/wire/client-protocol.ts';
+} from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/envelope.ts';
-import { isDeferrable } from '../../../src/wire/write-priority.ts';
-import { levelOf } from '../../../src/wire/read-level.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import { isDeferrable } from '../../../src/wire/operations/write-priority.ts';
+import { levelOf } from '../../../src/wire/messages/read-level.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
 

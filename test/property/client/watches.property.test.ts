@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-import type { WatchNews } from '../../../src/client/engine/open-watch.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
+import type { WatchNews } from '../../../src/client/engine/state/open-watch.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { EngineBench, nodeAt } from '../../unit/client/engine-bench.ts';
 import { WatchingNode, type History } from './watching-node.ts';
 

@@ -1,5 +1,5 @@
-import type { ClientMessage, ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { encodeWatchEvents } from '../../../src/wire/watch-events.ts';
+import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 
 /** The number of events of a revision in the watched range. Most revisions have none. */
 export type History = readonly number[];

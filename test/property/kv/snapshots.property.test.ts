@@ -8,7 +8,7 @@ import {
   StateRestorer,
   type StateRow,
 } from '../../../src/kv/index.ts';
-import { StateRowReader } from '../../../src/wire/state-codec.ts';
+import { StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateStream } from '../../support/state-stream.ts';
 import { answersOf } from './all-answers.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
-import { checkTxn } from '../../../src/wire/txn-check.ts';
+import { checkTxn } from '../../../src/wire/operations/txn-check.ts';
 import { anyOperation, anyReadTxn, anyTxn } from './arbitraries.ts';
 import { Model } from './model.ts';
 import type { Request } from '../../../src/kv/contract/request.ts';

@@ -14,7 +14,7 @@ import {
   type Settled,
   type Write,
 } from '../../../src/raft/index.ts';
-import type { Observation } from '../../../src/sim/laws/law.ts';
+import type { Observation } from '../../../src/sim/laws/model/law.ts';
 import type { Disk, Snapshot } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';
 import { check, type Laws } from './laws.ts';

@@ -5,7 +5,7 @@ import {
   type MemberId,
   type Settled,
 } from '../../../src/raft/index.ts';
-import type { Observation } from '../../../src/sim/laws/law.ts';
+import type { Observation } from '../../../src/sim/laws/model/law.ts';
 import { Disk, type Snapshot } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { nodeId } from './ids.ts';

@@ -9,9 +9,9 @@ import { expect, test } from 'vitest';
 import type { AnyQuery, Bytes, KvRecord, Operation } from '../../../src/kv/contract/operation.ts';
 import { keyText } from '../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
-import type { ClientMessage, ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { lineOf, ticketKey } from '../../../src/wire/ticket-prefixes.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { lineOf, ticketKey } from '../../../src/wire/keys/ticket-prefixes.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench } from '../../unit/server/loop-bench.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
 

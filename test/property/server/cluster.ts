@@ -1,8 +1,8 @@
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { EventQueue } from '../raft/event-queue.ts';
 import { Random } from '../raft/random.ts';
 import { check, COUNTER_KEY, counterIn, Ledger } from './ledger.ts';

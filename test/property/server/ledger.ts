@@ -1,6 +1,6 @@
 import { isQueryResult } from '../../../src/kv/contract/query-kinds.ts';
 import type { QueryResult, Reply } from '../../../src/kv/contract/operation.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 
 export type Answer = Extract<ServerMessage, { type: 'written' | 'answer' | 'failed' }>;
 

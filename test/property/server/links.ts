@@ -1,5 +1,5 @@
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import type { SimulatedServer, World } from './simulated-server.ts';
 
 interface End {

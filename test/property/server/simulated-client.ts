@@ -1,6 +1,6 @@
 import type { Operation } from '../../../src/kv/contract/operation.ts';
-import type { ClientMessage, ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { type Answer, type Asked, check, COUNTER_KEY, type Ledger, putKey, PUTS_PREFIX } from './ledger.ts';
 import type { SimulatedServer, World } from './simulated-server.ts';
 

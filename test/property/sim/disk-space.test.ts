@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { grows } from '../../../src/server/space/growth.ts';
 import type { ClientOperation } from '../../../src/sim/linearizability/index.ts';
 import type { SimulatedNode } from '../../../src/sim/node/simulated-node.ts';
-import { DISK_RESERVE_BYTES } from '../../../src/sim/swarm/heavy-load.ts';
+import { DISK_RESERVE_BYTES } from '../../../src/sim/swarm/plan/heavy-load.ts';
 import { LinkedCluster } from './connectivity/linked-cluster.ts';
 
 const AMPLE = 2 * DISK_RESERVE_BYTES;

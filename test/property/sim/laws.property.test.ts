@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MemberId } from '../../../src/raft/index.ts';
 import { Laws } from '../../../src/sim/laws/all-laws.ts';
-import type { Observation, ObservationType } from '../../../src/sim/laws/law.ts';
+import type { Observation, ObservationType } from '../../../src/sim/laws/model/law.ts';
 import { report } from '../../support/report.ts';
 import { nodeId } from '../raft/ids.ts';
 import { type Observer, simulate } from '../raft/simulation.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { DurableState } from '../../../src/raft/contract/io.ts';
 import type { Position } from '../../../src/raft/contract/types.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
-import { encodeEntries } from '../../../src/wire/entry-codec.ts';
+import { encodeEntries } from '../../../src/wire/log/entry-codec.ts';
 import { crashCopy, type OpenedLog, openLogIn, temporaryFolder } from '../../unit/storage/fixtures.ts';
 import { MEMBERS, readEntries, wholeLog, written } from '../../unit/storage/log-calls.ts';
 import { fetchSnapshot, makeSnapshot, snapshotAt } from '../../unit/storage/snapshot-calls.ts';

@@ -6,10 +6,10 @@ import {
   decodeServerFrame,
   encodeClientMessages,
   encodeServerMessages,
-} from '../../../src/wire/client-codec.ts';
-import type { Result } from '../../../src/wire/frame.ts';
-import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/peer-codec.ts';
-import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/watch-events.ts';
+} from '../../../src/wire/messages/client-codec.ts';
+import type { Result } from '../../../src/wire/frames/frame.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
+import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { clientMessage, serverMessage, watchEvent } from '../../support/arbitraries/client-messages.ts';
 import { peerMessage } from '../../support/arbitraries/peer-messages.ts';
 import { damaged, damages } from '../../support/damage.ts';

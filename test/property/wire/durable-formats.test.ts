@@ -1,9 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeEntries, encodeEntries } from '../../../src/wire/entry-codec.ts';
-import { callerNamed } from '../../../src/wire/callers.ts';
-import { decodeEnvelope, encodeEnvelope, peekClusterTime, requestBytes } from '../../../src/wire/envelope.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { decodeEntries, encodeEntries } from '../../../src/wire/log/entry-codec.ts';
+import { callerNamed } from '../../../src/wire/names/callers.ts';
+import {
+  decodeEnvelope,
+  encodeEnvelope,
+  peekClusterTime,
+  requestBytes,
+} from '../../../src/wire/log/envelope.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { operation } from '../../support/arbitraries/operations.ts';
 import { entries } from '../../support/arbitraries/peer-messages.ts';
 import { damaged, damages } from '../../support/damage.ts';

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
-import type { Wire } from '../../../src/wire/wire.ts';
+import type { Wire } from '../../../src/wire/frames/wire.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 
 /** Another implementation, configured for the types that a frame can contain. */

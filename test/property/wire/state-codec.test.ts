@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { FORMAT, StateRowReader } from '../../../src/wire/state-codec.ts';
+import { FORMAT, StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { stateRows } from '../../support/arbitraries/state-rows.ts';
 import { damaged, damages } from '../../support/damage.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';

@@ -7,10 +7,10 @@ import type {
   ServerMessage,
   Topology,
   WantedLevel,
-} from '../../../src/wire/client-protocol.ts';
+} from '../../../src/wire/messages/client-protocol.ts';
 import { ERROR_CODES, isErrorCode } from '../../../src/wire/errors.ts';
 import type { ErrorDetails, Outcome } from '../../../src/wire/errors.ts';
-import type { WatchEvent } from '../../../src/wire/watch-events.ts';
+import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import { keyRange, query } from './operations.ts';
 import { kvRecord, queryResult, reply } from './replies.ts';
 import { bytes, count, int64, key, name, orNull } from './values.ts';

@@ -10,7 +10,7 @@ const REPLAYS = 6;
 const CUTS = 10;
 const LOSSY_SECONDS = 6;
 /**
- * Ten heartbeats without an answer (src/transport/link-tuning.ts), and the same time again until the status shows it.
+ * Ten heartbeats without an answer (src/transport/peers/link-tuning.ts), and the same time again until the status shows it.
  */
 const SILENCE_MS = 1_000;
 

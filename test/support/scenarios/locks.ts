@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 import type { Operation } from '../../../src/kv/contract/operation.ts';
-import { lineOf } from '../../../src/wire/ticket-prefixes.ts';
+import { lineOf } from '../../../src/wire/keys/ticket-prefixes.ts';
 import type { Heard } from './recorder.ts';
 import { LATE_MS_MAX, putWith } from './lease-audit.ts';
 import type { Scenario } from './scenario.ts';

@@ -12,7 +12,7 @@ import type { Membership } from '../../../src/raft/contract/membership.ts';
 import type { CommittedEntry, CommittedLog } from '../../../src/sim/linearizability/index.ts';
 import { openDataDirectory } from '../../../src/storage/index.ts';
 import type { LogStore } from '../../../src/storage/index.ts';
-import { decodeEnvelope } from '../../../src/wire/envelope.ts';
+import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 
 const READ_BYTES_MAX = 8 * 1024 * 1024;
 

@@ -11,7 +11,7 @@ import type { Scenario } from './scenario.ts';
 
 /**
  * The number of each kind on each port. Together they are fewer than the peer port accepts
- * (transport/listener-options.ts).
+ * (transport/listener/listener-options.ts).
  */
 const EACH = 15;
 const BYTE_EVERY_MS = 500;

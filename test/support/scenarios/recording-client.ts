@@ -4,10 +4,10 @@
  */
 import { isQueryResult } from '../../../src/kv/contract/query-kinds.ts';
 import { Driver } from '../../../src/client/requests/driver.ts';
-import type { Answer } from '../../../src/client/engine/request.ts';
+import type { Answer } from '../../../src/client/engine/state/request.ts';
 import { sequenceOf } from '../../../src/client/requests/resolve.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { FaultNode } from '../faults/vocabulary.ts';
 import { nodePlatform } from './node-platform.ts';
 import type { Asked, Heard, Recorder } from './recorder.ts';

@@ -3,7 +3,7 @@
  * node serves it.
  */
 import type { CommittedLog } from '../../../src/sim/linearizability/index.ts';
-import { revisionsOf } from '../../../src/sim/laws/watches.ts';
+import { revisionsOf } from '../../../src/sim/laws/service/watches.ts';
 import { SESSION_LIMITS } from '../../../src/kv/sessions/session-table.ts';
 import type { Database } from '../cluster.ts';
 import type { FaultableCluster, FaultNode } from '../faults/vocabulary.ts';

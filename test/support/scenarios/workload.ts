@@ -5,7 +5,7 @@
  * do.
  */
 import type { Bytes, Condition, Operation } from '../../../src/kv/contract/operation.ts';
-import { prefixRange } from '../../../src/wire/ranges.ts';
+import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import type { FaultableCluster } from '../faults/vocabulary.ts';
 import type { Asked, Heard, Recorder } from './recorder.ts';
 import { RecordingClient } from './recording-client.ts';

@@ -10,12 +10,12 @@ import { createInterface } from 'node:readline';
 
 import { WebSocket } from 'ws';
 
-/** @typedef {import('../../../src/wire/client-protocol.ts').ClientMessage} ClientMessage */
+/** @typedef {import('../../../src/wire/messages/client-protocol.ts').ClientMessage} ClientMessage */
 
 /** @param {string} name */
 const built = async (name) => await import(new URL(`../../../dist/wire/${name}.js`, import.meta.url).href);
-/** @type {typeof import('../../../src/wire/client-codec.ts')} */
-const { decodeServerFrame, encodeClientMessages } = await built('client-codec');
+/** @type {typeof import('../../../src/wire/messages/client-codec.ts')} */
+const { decodeServerFrame, encodeClientMessages } = await built('messages/client-codec');
 /** @type {typeof import('../../../src/wire/versions.ts')} */
 const { CLIENT_PROTOCOL, CLIENT_SUBPROTOCOL } = await built('versions');
 

@@ -1,6 +1,6 @@
 import { WebSocket } from 'ws';
 
-import { encodeClientMessages } from '../../../src/wire/client-codec.ts';
+import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import { greetedSocket } from '../wire-client.ts';
 
 const EVERYTHING = { start: new Uint8Array(0), end: new Uint8Array(0) };

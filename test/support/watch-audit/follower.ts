@@ -1,12 +1,12 @@
-/** A watch with the SDK that records its events for the checker (src/sim/laws/watches.ts). */
+/** A watch with the SDK that records its events for the checker (src/sim/laws/service/watches.ts). */
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
 import { QuorateError } from '../../../src/client/index.ts';
 import type { Entry, WatchBatch } from '../../../src/client/index.ts';
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import type { WatchSight, WatchStory } from '../../../src/sim/laws/watches.ts';
-import { wordsOf } from '../../../src/sim/laws/watches.ts';
-import { prefixRange } from '../../../src/wire/ranges.ts';
-import type { WatchEvent } from '../../../src/wire/watch-events.ts';
+import type { WatchSight, WatchStory } from '../../../src/sim/laws/service/watches.ts';
+import { wordsOf } from '../../../src/sim/laws/service/watches.ts';
+import { prefixRange } from '../../../src/wire/keys/ranges.ts';
+import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
 

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import type { WatchEvent } from '../../../src/wire/watch-events.ts';
+import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
 
 const VALUE_BYTES_MAX = 64;
 

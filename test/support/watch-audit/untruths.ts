@@ -1,5 +1,5 @@
-import { flawOf } from '../../../src/sim/laws/watches.ts';
-import type { Made, WatchStory } from '../../../src/sim/laws/watches.ts';
+import { flawOf } from '../../../src/sim/laws/service/watches.ts';
+import type { Made, WatchStory } from '../../../src/sim/laws/service/watches.ts';
 
 /**
  * Returns one sentence for each event that was wrong, repeated, late or missing. If there is none, all were correct.

@@ -4,9 +4,9 @@
  * the nodes that serve the watches.
  */
 import type { KvRecord } from '../../../src/kv/contract/operation.ts';
-import type { Made } from '../../../src/sim/laws/watches.ts';
-import { NODE_RECORDS } from '../../../src/wire/node-records.ts';
-import type { WatchEvent } from '../../../src/wire/watch-events.ts';
+import type { Made } from '../../../src/sim/laws/service/watches.ts';
+import { NODE_RECORDS } from '../../../src/wire/keys/node-records.ts';
+import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import type { Database } from '../cluster.ts';
 import { shortened } from './shortened.ts';
 

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 
 import { connect, json, type Db } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { decodeAcknowledged } from '../../../src/wire/acknowledged-operation.ts';
-import type { Operation, Reply } from '../../../src/wire/client-protocol.ts';
+import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import type { Operation, Reply } from '../../../src/wire/messages/client-protocol.ts';
 import { found, LIMITS, record, ScriptedNode, type WriteMessage } from './scripted-node.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);

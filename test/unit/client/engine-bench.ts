@@ -3,15 +3,15 @@ import type {
   ClientMessage,
   ServerMessage,
   Topology,
-} from '../../../src/wire/client-protocol.ts';
+} from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { KIND } from '../../../src/wire/operation-kinds.ts';
+import { KIND } from '../../../src/wire/operations/operation-kinds.ts';
 import type { Dial } from '../../../src/client/engine/connections.ts';
 import { Engine, type EngineOptions } from '../../../src/client/engine/engine.ts';
-import type { WatchNews, WatchTerms } from '../../../src/client/engine/open-watch.ts';
-import type { Settlement } from '../../../src/client/engine/request.ts';
+import type { WatchNews, WatchTerms } from '../../../src/client/engine/state/open-watch.ts';
+import type { Settlement } from '../../../src/client/engine/state/request.ts';
 import { LIMITS } from './scripted-node.ts';
-import type { Work } from '../../../src/client/engine/work.ts';
+import type { Work } from '../../../src/client/engine/rules/work.ts';
 
 export interface BenchOptions extends Partial<EngineOptions> {
   readonly random?: () => number;

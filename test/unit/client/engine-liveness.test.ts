@@ -1,10 +1,10 @@
 import { describe, expect, test, vi } from 'vitest';
 
-import { OpenRequests } from '../../../src/client/engine/open-requests.ts';
-import { DISCOVERED_MS, OUTDATED_MS } from '../../../src/client/engine/timing.ts';
+import { OpenRequests } from '../../../src/client/engine/state/open-requests.ts';
+import { DISCOVERED_MS, OUTDATED_MS } from '../../../src/client/engine/rules/timing.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import type { ClientMessage } from '../../../src/wire/client-protocol.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { answered, EngineBench, newLeader, READ, WRITE } from './engine-bench.ts';
 import { failed, written } from './scripted-node.ts';
 

@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest';
 
-import { decodeAcknowledged } from '../../../src/wire/acknowledged-operation.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
+import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { KeyOrder } from '../../../src/client/engine/key-order.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { KeyOrder } from '../../../src/client/engine/queues/key-order.ts';
 import { EngineBench, newLeader } from './engine-bench.ts';
 import { failed, written } from './scripted-node.ts';
-import type { Work } from '../../../src/client/engine/work.ts';
+import type { Work } from '../../../src/client/engine/rules/work.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'] as const;
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 
-import { WaitingRoom } from '../../../src/client/engine/waiting-room.ts';
+import { WaitingRoom } from '../../../src/client/engine/queues/waiting-room.ts';
 import {
   answered,
   EngineBench,

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { prefixRange } from '../../../src/wire/ranges.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import { EngineBench, newLeader } from './engine-bench.ts';
 import { failed, written } from './scripted-node.ts';
-import type { Work } from '../../../src/client/engine/work.ts';
+import type { Work } from '../../../src/client/engine/rules/work.ts';
 
 const ALL = ['a:1', 'b:1', 'c:1'] as const;
 const PLAIN = { conditions: [], returnPrevious: false } as const;

@@ -12,8 +12,8 @@ import {
   WRITE,
 } from './engine-bench.ts';
 import { failed, LIMITS, written } from './scripted-node.ts';
-import { LINK_BYTES_MAX, WAITING_MAX } from '../../../src/client/engine/timing.ts';
-import { bytesOf } from '../../../src/client/engine/work.ts';
+import { LINK_BYTES_MAX, WAITING_MAX } from '../../../src/client/engine/rules/timing.ts';
+import { bytesOf } from '../../../src/client/engine/rules/work.ts';
 
 test('all requests of a turn are sent in one frame, in their order', () => {
   const bench = EngineBench.threeNodes();

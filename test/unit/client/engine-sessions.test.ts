@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Reply, ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { decodeAcknowledged } from '../../../src/wire/acknowledged-operation.ts';
+import type { Reply, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { SESSION_AGAIN_MS, WINDOW_MAX } from '../../../src/client/engine/timing.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { SESSION_AGAIN_MS, WINDOW_MAX } from '../../../src/client/engine/rules/timing.ts';
 import { EngineBench, newLeader, READ } from './engine-bench.ts';
 import { LIMITS } from './scripted-node.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 
-import type { WatchNews } from '../../../src/client/engine/open-watch.ts';
-import type { ClientMessage, ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { encodeWatchEvents } from '../../../src/wire/watch-events.ts';
+import type { WatchNews } from '../../../src/client/engine/state/open-watch.ts';
+import type { ClientMessage, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { EngineBench, newLeader, topology } from './engine-bench.ts';
 import { failed, record } from './scripted-node.ts';
 

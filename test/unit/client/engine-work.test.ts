@@ -1,6 +1,6 @@
 /** Counts how often a request is checked: the cost of a turn must not depend on the number of waiting requests. */
 import { expect, test, vi } from 'vitest';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { EngineBench, READ } from './engine-bench.ts';
 import { failed, LIMITS } from './scripted-node.ts';
 
@@ -9,7 +9,7 @@ const MANY = 4_000;
 const ROOMY = { ...LIMITS, inFlightMax: 2 * MANY };
 
 const looks = vi.hoisted(() => ({ count: 0 }));
-vi.mock(import('../../../src/client/engine/request.ts'), async (importOriginal) => {
+vi.mock(import('../../../src/client/engine/state/request.ts'), async (importOriginal) => {
   const usual = await importOriginal();
   const counting: ProxyHandler<ReturnType<typeof usual.newRequest>> = {
     get: (request, name): unknown => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, QuorateError, type Db, type Grant } from '../../../src/client/index.ts';
 import type { PutOperation } from '../../../src/kv/contract/operation.ts';
-import { lineOf } from '../../../src/wire/ticket-prefixes.ts';
+import { lineOf } from '../../../src/wire/keys/ticket-prefixes.ts';
 import { StoreNode } from './store-node.ts';
 
 const TICKET: PutOperation = {

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
-import { inTurn, Lane } from '../../../src/client/engine/lane.ts';
-import { OpenRequests } from '../../../src/client/engine/open-requests.ts';
-import { newRequest, type Request } from '../../../src/client/engine/request.ts';
-import { ID_RANGES, RequestIds } from '../../../src/client/engine/request-ids.ts';
-import { Timetable } from '../../../src/client/engine/timetable.ts';
+import { inTurn, Lane } from '../../../src/client/engine/queues/lane.ts';
+import { OpenRequests } from '../../../src/client/engine/state/open-requests.ts';
+import { newRequest, type Request } from '../../../src/client/engine/state/request.ts';
+import { ID_RANGES, RequestIds } from '../../../src/client/engine/rules/request-ids.ts';
+import { Timetable } from '../../../src/client/engine/rules/timetable.ts';
 
 const PLACES = 64;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
-import { WAITING_MAX } from '../../../src/client/engine/timing.ts';
+import { WAITING_MAX } from '../../../src/client/engine/rules/timing.ts';
 import { answered, EngineBench, READ, WRITE } from './engine-bench.ts';
 import { failed, ScriptedNode, written } from './scripted-node.ts';
 

@@ -3,9 +3,9 @@ import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
 
 import { connect, type Db, type Entry } from '../../../src/client/index.ts';
-import type { KvRecord } from '../../../src/wire/client-protocol.ts';
+import type { KvRecord } from '../../../src/wire/messages/client-protocol.ts';
 import { failed, record, ScriptedNode, type ReadMessage } from './scripted-node.ts';
-import { levelOf } from '../../../src/wire/read-level.ts';
+import { levelOf } from '../../../src/wire/messages/read-level.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 const PAGE = 2;

@@ -4,18 +4,18 @@ import type { AddressInfo, Socket } from 'node:net';
 
 import { WebSocketServer, type WebSocket } from 'ws';
 
-import { decodeClientFrame, encodeServerMessages } from '../../../src/wire/client-codec.ts';
+import { decodeClientFrame, encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 import type {
   ClientLimits,
   ClientMessage,
   KvRecord,
   ServerMessage,
   Topology,
-} from '../../../src/wire/client-protocol.ts';
-import { kindOf } from '../../../src/wire/acknowledged-operation.ts';
-import { KIND } from '../../../src/wire/operation-kinds.ts';
+} from '../../../src/wire/messages/client-protocol.ts';
+import { kindOf } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { KIND } from '../../../src/wire/operations/operation-kinds.ts';
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
-import { levelOf } from '../../../src/wire/read-level.ts';
+import { levelOf } from '../../../src/wire/messages/read-level.ts';
 
 export type Hello = Extract<ClientMessage, { type: 'hello' }>;
 export type WriteMessage = Extract<ClientMessage, { type: 'write' }>;

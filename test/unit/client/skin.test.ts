@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 import { expect, test } from 'vitest';
 
 import { connect, QuorateError } from '../../../src/client/index.ts';
-import { encodeServerMessages } from '../../../src/wire/client-codec.ts';
-import type { ServerMessage, Topology } from '../../../src/wire/client-protocol.ts';
+import { encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
+import type { ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
 import { failed, found, record, ScriptedNode, written, type Script } from './scripted-node.ts';
 
 const answering: Script = {

@@ -1,15 +1,15 @@
 import { createStateMachine } from '../../../src/kv/index.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
 import { checkQuery, checkRequest } from '../../../src/server/reads/request-checks.ts';
 import { Watches } from '../../../src/server/watches/watches.ts';
 import { ownRequest } from '../../../src/server/writes/write-batches.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/envelope.ts';
-import { decodeAcknowledged } from '../../../src/wire/acknowledged-operation.ts';
-import { levelOf } from '../../../src/wire/read-level.ts';
+import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/log/envelope.ts';
+import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
+import { levelOf } from '../../../src/wire/messages/read-level.ts';
 import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 

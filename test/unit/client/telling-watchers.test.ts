@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { connectOn } from '../../../src/client/connect.ts';
 import { connect } from '../../../src/client/index.ts';
 import type { Platform } from '../../../src/client/requests/platform.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { encodeWatchEvents } from '../../../src/wire/watch-events.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { record, ScriptedNode, written } from './scripted-node.ts';
 

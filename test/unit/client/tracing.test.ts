@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { connect } from '../../../src/client/index.ts';
 import { Meters } from '../../../src/server/metrics/meters.ts';
 import { readText } from '../../tidy/repository.ts';
-import { WAITING_MAX } from '../../../src/client/engine/timing.ts';
+import { WAITING_MAX } from '../../../src/client/engine/rules/timing.ts';
 import { ScriptedNode } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
 

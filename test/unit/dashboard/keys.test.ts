@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { keysPath, keysView, readKeys, valuePath, valueView } from '../../../src/dashboard/keys.ts';
-import { textIn } from '../../../src/dashboard/tree.ts';
+import { keysPath, keysView, readKeys, valuePath, valueView } from '../../../src/dashboard/views/keys.ts';
+import { textIn } from '../../../src/dashboard/views/tree.ts';
 
 test('keys are requested from the node itself without values, and can contain any bytes', () => {
   expect(keysPath('a/../b&c')).toBe('v1/kv/?level=local&keysOnly&limit=50&prefix=a%2F..%2Fb%26c');

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { happeningsIn } from '../../../src/dashboard/events.ts';
-import { loadIn } from '../../../src/dashboard/load.ts';
-import { Past } from '../../../src/dashboard/past.ts';
-import { readPast, type NodeEvent, type PastReport } from '../../../src/dashboard/past-report.ts';
-import { reignsIn } from '../../../src/dashboard/leader-periods.ts';
+import { happeningsIn } from '../../../src/dashboard/data/events.ts';
+import { loadIn } from '../../../src/dashboard/data/load.ts';
+import { Past } from '../../../src/dashboard/data/past.ts';
+import { readPast, type NodeEvent, type PastReport } from '../../../src/dashboard/data/past-report.ts';
+import { reignsIn } from '../../../src/dashboard/data/leader-periods.ts';
 
 function event(node: string, at: number, message: string, about: NodeEvent['about'] = {}): NodeEvent {
   return { node, at, level: 'info', message, about };

@@ -1,6 +1,6 @@
 /** The answers of the nodes of a three-node cluster to `/v1/status`, as the page reads them. */
-import { Cluster } from '../../../src/dashboard/cluster.ts';
-import { readReport, type NodeReport } from '../../../src/dashboard/node-report.ts';
+import { Cluster } from '../../../src/dashboard/data/cluster.ts';
+import { readReport, type NodeReport } from '../../../src/dashboard/data/node-report.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Cluster } from '../../../src/dashboard/cluster.ts';
-import type { MemberReport, NodeReport } from '../../../src/dashboard/node-report.ts';
-import { judge } from '../../../src/dashboard/verdict.ts';
+import { Cluster } from '../../../src/dashboard/data/cluster.ts';
+import type { MemberReport, NodeReport } from '../../../src/dashboard/data/node-report.ts';
+import { judge } from '../../../src/dashboard/data/verdict.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
 const DEAD_LEADER: Partial<NodeReport> = { leader: null, term: 4 };

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { linksView, nodesView } from '../../../src/dashboard/nodes-view.ts';
-import { minutesShown, timelineOf } from '../../../src/dashboard/timeline-view.ts';
-import { textIn } from '../../../src/dashboard/tree.ts';
-import { bytes, duration, list, milliseconds, roundUp } from '../../../src/dashboard/format.ts';
+import { linksView, nodesView } from '../../../src/dashboard/views/nodes-view.ts';
+import { minutesShown, timelineOf } from '../../../src/dashboard/views/timeline-view.ts';
+import { textIn } from '../../../src/dashboard/views/tree.ts';
+import { bytes, duration, list, milliseconds, roundUp } from '../../../src/dashboard/data/format.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
 test('a stopped node is shown as such, without its old figures', () => {

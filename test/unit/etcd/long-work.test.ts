@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 
 import { expect, test } from 'vitest';
 
-import { sortedInSteps } from '../../../src/etcd/calls/long-lists.ts';
+import { sortedInSteps } from '../../../src/etcd/calls/kv/long-lists.ts';
 import { jsonMessagesIn } from '../../../src/etcd/gateway/json-messages.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { Turns } from '../../../src/etcd/link/turns.ts';

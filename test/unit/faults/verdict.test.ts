@@ -8,8 +8,8 @@ import type {
   WriteOperation,
 } from '../../../src/sim/linearizability/index.ts';
 import type { Reply } from '../../../src/kv/contract/operation.ts';
-import { encodeEnvelope } from '../../../src/wire/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { auditLogs } from '../../support/scenarios/log-audit.ts';
 import { judgeHistory } from '../../support/scenarios/verdict.ts';
 

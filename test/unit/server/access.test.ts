@@ -18,9 +18,9 @@ import { EndingCertificates } from '../../../src/server/access/expiry-warnings.t
 import { lineFor, newToken } from '../../../src/server/access/tokens.ts';
 import { bindBoth } from '../../../src/server/node/listeners.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
-import { type Keys, peerContext } from '../../../src/transport/keys.ts';
-import { SecureDials } from '../../../src/transport/secure-dials.ts';
-import type { Endpoint } from '../../../src/wire/endpoints.ts';
+import { type Keys, peerContext } from '../../../src/transport/sockets/keys.ts';
+import { SecureDials } from '../../../src/transport/sockets/secure-dials.ts';
+import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { freeAddresses } from '../../../scripts/support/free-ports.mjs';
 import { TestAuthority, writeKeys } from '../../support/test-authority.ts';

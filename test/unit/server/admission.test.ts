@@ -5,7 +5,7 @@ import { readRequest, RequestTable } from '../../../src/server/contract/requests
 import { LEASES_MAX } from '../../../src/kv/leases/lease-table.ts';
 import type { ReadTxn } from '../../../src/kv/contract/operation.ts';
 import type { ReadRequest, WriteRequest } from '../../../src/server/contract/requests.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { from } from './sender.ts';
 
 const PUT = encodeOperation({

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { Bench, HEARTBEAT_MS, increment, N1, N2 } from './loop-bench.ts';
 import type { TransferOutcome } from '../../../src/server/contract/loop-io.ts';
 

@@ -1,7 +1,7 @@
 import { array, assert, nat, property } from 'fast-check';
 import { expect, test } from 'vitest';
 
-import type { Genesis } from '../../../src/wire/peer-protocol.ts';
+import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 import { World } from './bootstrap-world.ts';
 import type { Step } from './bootstrap-world-parts.ts';
 

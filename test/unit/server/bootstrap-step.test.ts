@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 
 import { bootstrapStep, NOT_STARTED } from '../../../src/server/cluster/bootstrap.ts';
 import type { Bootstrap, BootstrapAction, BootstrapInput } from '../../../src/server/cluster/bootstrap.ts';
-import type { Genesis } from '../../../src/wire/peer-protocol.ts';
+import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 

@@ -1,6 +1,6 @@
 /** The parts of the simulation in bootstrap-world.ts: machines, connections and possible events. */
 import type { Bootstrap } from '../../../src/server/cluster/bootstrap.ts';
-import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 
 export interface Disk {
   incarnation: string;

@@ -1,13 +1,13 @@
 /**
  * Simulates machines, disks and connections around the real `bootstrapStep` and the real `judgeHello`. Every possible
  * fault is a separate step: a crash before or after a write, a wipe, a connection that is closed on one side only, and
- * delayed messages. Hello, ping and replacement are handled in the same order as in transport/peer-link.ts.
+ * delayed messages. Hello, ping and replacement are handled in the same order as in transport/peers/peer-link.ts.
  */
 import { bootstrapStep, NOT_STARTED } from '../../../src/server/cluster/bootstrap.ts';
 import type { BootstrapAction, BootstrapInput } from '../../../src/server/cluster/bootstrap.ts';
-import { judgeHello, ownHello } from '../../../src/transport/handshake.ts';
-import type { PeerIdentity } from '../../../src/transport/handshake.ts';
-import type { Genesis, PeerHello } from '../../../src/wire/peer-protocol.ts';
+import { judgeHello, ownHello } from '../../../src/transport/peers/handshake.ts';
+import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
+import type { Genesis, PeerHello } from '../../../src/wire/messages/peer-protocol.ts';
 import { worldKey } from './bootstrap-world-parts.ts';
 import type { End, Place, Process, Step } from './bootstrap-world-parts.ts';
 

@@ -2,8 +2,8 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
-import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/client-codec.ts';
-import type { ClientMessage } from '../../../src/wire/client-protocol.ts';
+import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 

@@ -7,8 +7,8 @@ import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { resolveSettings } from '../../../src/server/config/resolve.ts';
 import type { Identity } from '../../../src/storage/index.ts';
 import type { KnownMembers } from '../../../src/transport/index.ts';
-import { memberId } from '../../../src/wire/member-id.ts';
-import type { PeerMessage, PlaceWanted } from '../../../src/wire/peer-protocol.ts';
+import { memberId } from '../../../src/wire/names/member-id.ts';
+import type { PeerMessage, PlaceWanted } from '../../../src/wire/messages/peer-protocol.ts';
 
 const namesIn = (names: string): readonly string[] => names.split(' ').filter(Boolean);
 const incarnationOf = (name: string, life = 0): string => `${name}${life}`.replace('n', '').padStart(32, '0');

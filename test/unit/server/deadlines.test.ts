@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../../src/kv/contract/operation.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { decodeEnvelope } from '../../../src/wire/envelope.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
 import { LOOK_EVERY_MS } from '../../../src/server/leader/deadline-keeper.ts';
 import { Bench, increment, N2, STEPS_PER_TURN } from './loop-bench.ts';

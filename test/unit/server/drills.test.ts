@@ -3,10 +3,10 @@ import type { PeerStatus } from '../../../src/raft/status.ts';
 import { BETWEEN_DRILLS_MS, type DrilledNode, Drills } from '../../../src/server/drills/drills.ts';
 import { drillRefusal } from '../../../src/server/drills/preconditions.ts';
 import { ALL_DRILLS, DRILLS_KEPT } from '../../../src/server/drills/records.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { decodeOperation } from '../../../src/wire/operation-codec.ts';
-import { levelOf } from '../../../src/wire/read-level.ts';
+import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { levelOf } from '../../../src/wire/messages/read-level.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
 import type { Faults } from '../../../src/server/contract/faults.ts';
 

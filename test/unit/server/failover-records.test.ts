@@ -3,9 +3,9 @@ import type { LeaderLoss } from '../../../src/server/contract/leader-view.ts';
 import { allDated } from '../../../src/server/contract/dated-records.ts';
 import { FAILOVERS_KEPT, FailoverRecords } from '../../../src/server/leader/failover-records.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
-import { FAILOVERS_PREFIX } from '../../../src/wire/node-records.ts';
-import { decodeOperation } from '../../../src/wire/operation-codec.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
+import { FAILOVERS_PREFIX } from '../../../src/wire/keys/node-records.ts';
+import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
 
 const LOSS: LeaderLoss = { from: 'n1', fromTerm: 7, to: 'n2', term: 8, lostAt: 5_600 };

@@ -1,13 +1,13 @@
 import { expect, it, vi } from 'vitest';
 import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
 import { Forwarding } from '../../../src/server/writes/forwarding.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
 import type { LoopPorts } from '../../../src/server/contract/loop-io.ts';
 import { turnAwayForwarded } from '../../../src/server/node/peer-messages.ts';
 import { writeRequest, type WriteRequest } from '../../../src/server/contract/requests.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../kv/store.ts';
 import { from } from './sender.ts';
 

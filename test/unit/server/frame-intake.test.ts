@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import type { Caller, CallerWeights } from '../../../src/kv/contract/caller.ts';
 import { FrameIntake, type FrameSource } from '../../../src/server/clients/frame-intake.ts';
-import { encodeClientMessages } from '../../../src/wire/client-codec.ts';
-import type { ClientMessage, Compare } from '../../../src/wire/client-protocol.ts';
+import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
+import type { ClientMessage, Compare } from '../../../src/wire/messages/client-protocol.ts';
 import {
   CLIENT_FRAME_ELEMENTS_MAX,
   DEFAULT_LIMITS,
   clientFrameBytesMax,
 } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { put } from '../kv/store.ts';
 
 const READ = { type: 'read', timeoutMs: 5_000, level: 'linearizable', minRevision: 0 } as const;

@@ -4,7 +4,7 @@ import type { Operation } from '../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { EVENTS_PER_TURN, HistoryKeeper } from '../../../src/server/leader/history-keeper.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench, increment, N1, N2 } from './loop-bench.ts';
 
 const KEY = Uint8Array.of(1);

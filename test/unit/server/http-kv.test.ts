@@ -8,11 +8,11 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import { Drills } from '../../../src/server/drills/drills.ts';
 import { serveHttp } from '../../../src/server/http/routes.ts';
 import { ownRequest } from '../../../src/server/writes/write-batches.ts';
-import type { ServerMessage } from '../../../src/wire/client-protocol.ts';
+import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/envelope.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { levelOf } from '../../../src/wire/read-level.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { levelOf } from '../../../src/wire/messages/read-level.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 import type { HttpNode } from '../../../src/server/http/http-node.ts';
 

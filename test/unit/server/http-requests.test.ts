@@ -5,9 +5,9 @@ import { HttpRequests } from '../../../src/server/http/requests.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { Meters } from '../../../src/server/metrics/meters.ts';
 import type { NodeStatus } from '../../../src/server/status/node-status.ts';
-import type { ClientMessage } from '../../../src/wire/client-protocol.ts';
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 import { put } from '../kv/store.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderReports } from '../../../src/server/events/leader-reports.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
 

@@ -5,8 +5,8 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../../src/kv/contract/operation.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
-import type { ClientMessage } from '../../../src/wire/client-protocol.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { ALL, between, one, put, remove, SCAN } from '../kv/store.ts';
 import { Bench, HEARTBEAT_MS, increment, N2, STEPS_PER_TURN, write } from './loop-bench.ts';
 

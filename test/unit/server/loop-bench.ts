@@ -12,13 +12,13 @@ import type { KeyRanges } from '../../../src/server/authorization/key-ranges.ts'
 import type { AuditRecord } from '../../../src/server/contract/audit.ts';
 import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
 import type { ConnectionId, LoopPorts } from '../../../src/server/contract/loop-io.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { Meters } from '../../../src/server/metrics/meters.ts';
 import { NodeLoop } from '../../../src/server/node/node-loop.ts';
-import type { ClientMessage, Operation, ServerMessage } from '../../../src/wire/client-protocol.ts';
+import type { ClientMessage, Operation, ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { from } from './sender.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeEnvelope } from '../../../src/wire/envelope.ts';
+import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { Bench, HEARTBEAT_MS, increment } from './loop-bench.ts';
 
 /** Returns the stamp of the newest entry that was sent to the others. */

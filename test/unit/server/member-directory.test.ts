@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { Bench, N1, N2 } from './loop-bench.ts';
 
 const N3 = asMemberId('n3');

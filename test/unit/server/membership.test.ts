@@ -11,7 +11,7 @@ import {
 } from '../../../src/server/cluster/changes.ts';
 import { SupportedLevels } from '../../../src/server/cluster/supported-levels.ts';
 import { settled } from '../../../src/server/leader/promotions.ts';
-import { memberId } from '../../../src/wire/member-id.ts';
+import { memberId } from '../../../src/wire/names/member-id.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 
 /** `n3` is its first directory, `n3'` the next one. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { ClientMessage } from '../../../src/wire/client-protocol.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { ALL, bytes, put } from '../kv/store.ts';
 import { Bench, get, heartbeat, increment, N1, N2, renew } from './loop-bench.ts';
 import { from } from './sender.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench, get, heartbeat, HEARTBEAT_MS, increment, N1, N2, renew, write } from './loop-bench.ts';
 import { serves } from '../../../src/server/node/describe-node.ts';
 

@@ -2,8 +2,8 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { PlaceSearch, type PlaceSearchOptions } from '../../../src/server/cluster/place-search.ts';
 import type { DialledSocket, PeerLinksOptions } from '../../../src/transport/index.ts';
-import { encodePeerMessages } from '../../../src/wire/peer-codec.ts';
-import type { PeerMessage, PlaceWanted } from '../../../src/wire/peer-protocol.ts';
+import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
+import type { PeerMessage, PlaceWanted } from '../../../src/wire/messages/peer-protocol.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 
 const QUESTION: PlaceWanted = {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { asMemberId } from '../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { PlacedWrites } from '../../../src/server/writes/placed-writes.ts';
 import type { ReadRequest, WriteRequest } from '../../../src/server/contract/requests.ts';
 import { WaitingList } from '../../../src/server/contract/waiting-list.ts';

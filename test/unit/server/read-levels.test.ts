@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { ClientMessage, WantedLevel } from '../../../src/wire/client-protocol.ts';
+import type { ClientMessage, WantedLevel } from '../../../src/wire/messages/client-protocol.ts';
 import { Bench, get, HEARTBEAT_MS, increment, N2 } from './loop-bench.ts';
 
 const VOTERS = ['n1', 'n2', 'n3'];

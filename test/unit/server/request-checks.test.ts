@@ -8,9 +8,9 @@ import type {
   ReadTxn,
 } from '../../../src/kv/contract/operation.ts';
 import { checkQuery, checkRequest } from '../../../src/server/reads/request-checks.ts';
-import { withAcknowledgement } from '../../../src/wire/acknowledged-operation.ts';
+import { withAcknowledgement } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 
 const INCREMENT = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Deferred } from '../../../src/server/contract/deferred.ts';
 import { WriteCounts } from '../../../src/server/cluster/write-counts.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 import { turn } from '../storage/memory-disk.ts';
 import { ManualClock } from '../transport/manual-clock.ts';

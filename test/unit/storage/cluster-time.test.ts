@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import { clusterTimeOf } from '../../../src/storage/contract/cluster-time.ts';
-import { encodeEnvelope } from '../../../src/wire/envelope.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 
 test('opening a log restores the cluster time from its entries', () => {
   expect(clusterTimeOf(encodeEnvelope(8_204, []))).toBe(8_204);

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { DIRECTORY_VERSION, IDENTITY_FILE } from '../../../src/storage/directory/identity.ts';
 import { seal } from '../../../src/storage/contract/sealed.ts';
 import { WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
-import { asMemberId } from '../../../src/wire/member-id.ts';
-import type { Genesis } from '../../../src/wire/peer-protocol.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
+import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 import { openFolder, openLogIn, refusal, temporaryFolder } from './fixtures.ts';
 import { append, commands, written } from './log-calls.ts';
 

@@ -13,7 +13,7 @@ import { refusal } from './fixtures.ts';
 import { append, commands, wholeLog, written } from './log-calls.ts';
 import type { MemoryDisk } from './memory-disk.ts';
 import { freshDisk, INCARNATION, openOn } from './memory-log.ts';
-import { encodeEnvelope } from '../../../src/wire/envelope.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 
 /**
  * Returns a log with the blocks 1 to 10, 11 to 20 and 21 to 30, all durable. If it was closed, the watermark is at

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { freshIdentity, type Identity } from '../../../src/storage/directory/identity.ts';
 import { hasOthers } from '../../../src/storage/directory/replacement.ts';
-import { memberId } from '../../../src/wire/member-id.ts';
+import { memberId } from '../../../src/wire/names/member-id.ts';
 
 const LONE = '1'.repeat(32);
 const OTHER = '2'.repeat(32);

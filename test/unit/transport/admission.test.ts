@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { refuseRequest, refuseUpgrade } from '../../../src/transport/admission.ts';
+import { refuseRequest, refuseUpgrade } from '../../../src/transport/listener/admission.ts';
 
 const RULES = {
   subprotocol: 'quorate.peer.v1',

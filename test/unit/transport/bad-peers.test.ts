@@ -4,9 +4,9 @@ import { createServer } from 'node:net';
 
 import { expect, test } from 'vitest';
 
-import { encodePeerMessages } from '../../../src/wire/peer-codec.ts';
-import type { Endpoint } from '../../../src/wire/endpoints.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
+import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { FakePeer } from './fake-peer.ts';
 import { hello } from './hellos.ts';
 import { ManualClock } from './manual-clock.ts';

@@ -2,7 +2,7 @@ import { Socket } from 'node:net';
 
 import { expect, test } from 'vitest';
 
-import { ConnectionLimit } from '../../../src/transport/connection-limit.ts';
+import { ConnectionLimit } from '../../../src/transport/listener/connection-limit.ts';
 import { ManualClock } from './manual-clock.ts';
 
 function from(remoteAddress: string): Socket {

@@ -1,7 +1,7 @@
 import { WebSocket } from 'ws';
 
-import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/peer-codec.ts';
-import type { PeerHello, PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
+import type { PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { hello } from './hellos.ts';
 import { until } from './test-node.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { inPieces, PartialFrame } from '../../../src/transport/frame-pieces.ts';
-import { encodePeerMessages } from '../../../src/wire/peer-codec.ts';
+import { inPieces, PartialFrame } from '../../../src/transport/peers/frame-pieces.ts';
+import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import { forward, question } from './messages.ts';
 import { addressesOf, TestNode, until } from './test-node.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 
-import { judgeHello } from '../../../src/transport/handshake.ts';
-import type { OwnSide } from '../../../src/transport/handshake.ts';
+import { judgeHello } from '../../../src/transport/peers/handshake.ts';
+import type { OwnSide } from '../../../src/transport/peers/handshake.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
-import type { PeerHello } from '../../../src/wire/peer-protocol.ts';
+import type { PeerHello } from '../../../src/wire/messages/peer-protocol.ts';
 import { clusterId, genesisOf, hello, identity, incarnationOf } from './hellos.ts';
 
 /** n2 checks the hello of n1, which has connected to it. Each row changes one thing on one of the sides. */

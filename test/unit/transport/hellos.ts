@@ -1,5 +1,5 @@
-import type { PeerIdentity } from '../../../src/transport/handshake.ts';
-import type { Genesis, PeerHello, PlaceWanted } from '../../../src/wire/peer-protocol.ts';
+import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
+import type { Genesis, PeerHello, PlaceWanted } from '../../../src/wire/messages/peer-protocol.ts';
 
 export const VOTERS: readonly string[] = ['n1', 'n2', 'n3'];
 

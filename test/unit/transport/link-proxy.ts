@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 
-import type { Endpoint } from '../../../src/wire/endpoints.ts';
+import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
 import { endpointOf } from './messages.ts';
 
 /** The network between two nodes. It can reset connections, or stop delivering data while they stay open. */

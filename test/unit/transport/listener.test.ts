@@ -10,12 +10,12 @@ import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
 import { connect as connectToCluster } from '../../../src/client/index.ts';
-import { refuseUpgrade } from '../../../src/transport/admission.ts';
-import type { FrameSocket } from '../../../src/transport/frame-socket.ts';
-import { listen } from '../../../src/transport/listener.ts';
-import type { Listener } from '../../../src/transport/listener.ts';
-import type { ListenerOptions } from '../../../src/transport/listener-options.ts';
-import { rawRefusal } from '../../../src/transport/refusals.ts';
+import { refuseUpgrade } from '../../../src/transport/listener/admission.ts';
+import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
+import { listen } from '../../../src/transport/listener/listener.ts';
+import type { Listener } from '../../../src/transport/listener/listener.ts';
+import type { ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
+import { rawRefusal } from '../../../src/transport/listener/refusals.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
 import { quiet, until } from './test-node.ts';

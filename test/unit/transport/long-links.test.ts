@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { parseEndpoint } from '../../../src/wire/endpoints.ts';
+import { parseEndpoint } from '../../../src/wire/names/endpoints.ts';
 import { Lane } from '../../support/faults/lane.ts';
 import { LinkProxy } from '../../support/faults/link-proxy.ts';
 import { question } from './messages.ts';

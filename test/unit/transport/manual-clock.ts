@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from '../../../src/transport/clock.ts';
+import type { Cancel, Clock } from '../../../src/transport/sockets/clock.ts';
 
 interface Task {
   readonly atMs: number;

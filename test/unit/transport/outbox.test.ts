@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { Outbox } from '../../../src/transport/outbox.ts';
+import { Outbox } from '../../../src/transport/peers/outbox.ts';
 import { append, question } from './messages.ts';
 
 const LIMITS = { frameBytesTarget: 1_000, bufferedBytesSoft: 4_000, bufferedBytesHard: 8_000 };

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 
-import type { PeerIdentity } from '../../../src/transport/handshake.ts';
-import { listen } from '../../../src/transport/listener.ts';
+import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
+import { listen } from '../../../src/transport/listener/listener.ts';
 import type { ErrorCode } from '../../../src/wire/errors.ts';
-import type { Genesis } from '../../../src/wire/peer-protocol.ts';
+import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { FakePeer } from './fake-peer.ts';
 import { clusterId, genesisOf, hello, incarnationOf, placeWanted } from './hellos.ts';

@@ -6,11 +6,11 @@ import type { TLSSocket } from 'node:tls';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 
-import type { FrameSocket } from '../../../src/transport/frame-socket.ts';
-import { certificateOf, type Keys } from '../../../src/transport/keys.ts';
-import { listen } from '../../../src/transport/listener.ts';
-import type { Listener } from '../../../src/transport/listener.ts';
-import type { ListenerOptions } from '../../../src/transport/listener-options.ts';
+import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
+import { certificateOf, type Keys } from '../../../src/transport/sockets/keys.ts';
+import { listen } from '../../../src/transport/listener/listener.ts';
+import type { Listener } from '../../../src/transport/listener/listener.ts';
+import type { ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { ManualClock } from './manual-clock.ts';

@@ -1,17 +1,17 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import type { Clock } from '../../../src/transport/clock.ts';
-import type { PeerIdentity } from '../../../src/transport/handshake.ts';
-import type { LinkEnd } from '../../../src/transport/link-owner.ts';
-import type { LinkTuning } from '../../../src/transport/link-tuning.ts';
-import type { FrameSocket } from '../../../src/transport/frame-socket.ts';
-import { listen } from '../../../src/transport/listener.ts';
-import type { Listener } from '../../../src/transport/listener.ts';
-import type { ListenerLimits } from '../../../src/transport/listener-options.ts';
-import { PeerLinks } from '../../../src/transport/peer-links.ts';
-import type { LinkWarning, PeerStats } from '../../../src/transport/peer-links-io.ts';
-import type { Endpoint } from '../../../src/wire/endpoints.ts';
-import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/peer-protocol.ts';
+import type { Clock } from '../../../src/transport/sockets/clock.ts';
+import type { PeerIdentity } from '../../../src/transport/peers/handshake.ts';
+import type { LinkEnd } from '../../../src/transport/peers/link-owner.ts';
+import type { LinkTuning } from '../../../src/transport/peers/link-tuning.ts';
+import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
+import { listen } from '../../../src/transport/listener/listener.ts';
+import type { Listener } from '../../../src/transport/listener/listener.ts';
+import type { ListenerLimits } from '../../../src/transport/listener/listener-options.ts';
+import { PeerLinks } from '../../../src/transport/peers/peer-links.ts';
+import type { LinkWarning, PeerStats } from '../../../src/transport/peers/peer-links-io.ts';
+import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
+import type { Genesis, PeerHello, PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { identity, VOTERS } from './hellos.ts';
 

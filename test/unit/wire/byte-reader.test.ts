@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ByteReader } from '../../../src/wire/byte-reader.ts';
+import { ByteReader } from '../../../src/wire/bytes/byte-reader.ts';
 
 it('a reader that has passed its end returns zeros and nothing else, even if bytes are left', () => {
   const reader = new ByteReader(Uint8Array.of(7, 0, 9, 1, 2));

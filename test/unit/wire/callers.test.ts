@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { callerAt, callerNamed, isCaller } from '../../../src/wire/callers.ts';
+import { callerAt, callerNamed, isCaller } from '../../../src/wire/names/callers.ts';
 
 test('the identity of a caller contains its kind, so a token named n1 is not the node n1', () => {
   expect([callerNamed('cert', 'n1'), callerNamed('token', 'n1')]).toEqual(['cert:n1', 'token:n1']);

@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import type { ByteReader } from '../../../src/wire/byte-reader.ts';
-import { ChunkedBytes } from '../../../src/wire/chunked-bytes.ts';
+import type { ByteReader } from '../../../src/wire/bytes/byte-reader.ts';
+import { ChunkedBytes } from '../../../src/wire/bytes/chunked-bytes.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();

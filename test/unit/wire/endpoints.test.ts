@@ -5,7 +5,7 @@ import {
   formatEndpoint,
   parseEndpoint,
   parseEndpoints,
-} from '../../../src/wire/endpoints.ts';
+} from '../../../src/wire/names/endpoints.ts';
 import { codeOf } from './code-of.ts';
 
 describe('a quorate:// URL', () => {

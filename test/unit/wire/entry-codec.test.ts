@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import { decodeEntries, encodedEntriesBytes, encodeEntries } from '../../../src/wire/entry-codec.ts';
+import { decodeEntries, encodedEntriesBytes, encodeEntries } from '../../../src/wire/log/entry-codec.ts';
 
 function id(name: string): MemberId {
   if (!isNodeId(name)) throw new Error('a node id has at least one character');

@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { decodeEnvelope, encodeEnvelope, peekClusterTime, requestBytes } from '../../../src/wire/envelope.ts';
-import type { EncodedRequest } from '../../../src/wire/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import {
+  decodeEnvelope,
+  encodeEnvelope,
+  peekClusterTime,
+  requestBytes,
+} from '../../../src/wire/log/envelope.ts';
+import type { EncodedRequest } from '../../../src/wire/log/envelope.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from './samples.ts';
 
 const request: EncodedRequest = {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Operation, PutOperation } from '../../../src/kv/contract/operation.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 
 function told(operation: Operation): string {
   const decoded = decodeOperation(encodeOperation(operation), LIMITS);

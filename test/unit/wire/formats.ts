@@ -4,10 +4,10 @@ import {
   decodeServerFrame,
   encodeClientMessages,
   encodeServerMessages,
-} from '../../../src/wire/client-codec.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/peer-codec.ts';
-import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/watch-events.ts';
+} from '../../../src/wire/messages/client-codec.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
+import { decodeWatchEvents, encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import {
   CLIENT_MESSAGES,
   OPERATIONS,

@@ -1,11 +1,11 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/client-codec.ts';
+import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import { CLIENT_FRAME_ELEMENTS_MAX, clientFrameBytesMax } from '../../../src/wire/defaults.ts';
-import { isBytes } from '../../../src/wire/is-bytes.ts';
+import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
-import type { Wire } from '../../../src/wire/wire.ts';
+import type { Wire } from '../../../src/wire/frames/wire.ts';
 
 const LIMITS = { frameBytesMax: 4 * 1024 * 1024 };
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { FRAMES, OPERATION_FORMATS } from './formats.ts';
 import { OPERATIONS } from './samples.ts';

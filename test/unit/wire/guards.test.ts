@@ -4,10 +4,10 @@ import {
   decodeServerFrame,
   encodeClientMessages,
   encodeServerMessages,
-} from '../../../src/wire/client-codec.ts';
+} from '../../../src/wire/messages/client-codec.ts';
 import { isList, packFrame, unpackFrame } from '../../support/any-frame.ts';
-import type { Wire } from '../../../src/wire/wire.ts';
-import { decodePeerFrame } from '../../../src/wire/peer-codec.ts';
+import type { Wire } from '../../../src/wire/frames/wire.ts';
+import { decodePeerFrame } from '../../../src/wire/messages/peer-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { FRAMES, LIMITS } from './formats.ts';
 import { CLIENT_MESSAGES } from './samples.ts';

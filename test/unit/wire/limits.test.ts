@@ -4,8 +4,8 @@ import {
   decodeServerFrame,
   encodeClientMessages,
   encodeServerMessages,
-} from '../../../src/wire/client-codec.ts';
-import { callerNamed } from '../../../src/wire/callers.ts';
+} from '../../../src/wire/messages/client-codec.ts';
+import { callerNamed } from '../../../src/wire/names/callers.ts';
 import {
   CLIENT_FRAME_ELEMENTS_MAX,
   clientFrameBytesMax,
@@ -13,10 +13,10 @@ import {
   peerFrameBytesMax,
   SERVER_FRAME_BYTES_MAX,
 } from '../../../src/wire/defaults.ts';
-import { encodeEnvelope } from '../../../src/wire/envelope.ts';
-import { encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/peer-codec.ts';
-import { prefixRange } from '../../../src/wire/ranges.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
+import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
+import { prefixRange } from '../../../src/wire/keys/ranges.ts';
 import { negotiate } from '../../../src/wire/versions.ts';
 import { CLIENT_MESSAGES, RAFT_MESSAGES } from './samples.ts';
 

@@ -36,7 +36,10 @@ it('every frame can be encoded and decoded in a process that cannot generate cod
 
 it('the codecs use nothing of Node.js and no package except msgpackr, and contain no code that generates code', async () => {
   const { outputFiles, metafile } = await build({
-    entryPoints: [here('../../../src/wire/client-codec.ts'), here('../../../src/wire/operation-codec.ts')],
+    entryPoints: [
+      here('../../../src/wire/messages/client-codec.ts'),
+      here('../../../src/wire/operations/operation-codec.ts'),
+    ],
     bundle: true,
     platform: 'browser',
     format: 'esm',

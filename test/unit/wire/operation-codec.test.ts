@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../../src/kv/contract/operation.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { codeOf } from './code-of.ts';
 
 const LIMITS = { keyBytesMax: 8, valueBytesMax: 16 };

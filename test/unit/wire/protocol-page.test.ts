@@ -4,9 +4,9 @@ import {
   decodeClientFrame,
   decodeServerFrame,
   encodeServerMessages,
-} from '../../../src/wire/client-codec.ts';
+} from '../../../src/wire/messages/client-codec.ts';
 import type { ErrorDetails } from '../../../src/wire/errors.ts';
-import { decodeOperation } from '../../../src/wire/operation-codec.ts';
+import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { FRAMES, LIMITS } from './formats.ts';
 import { unpackFrame } from '../../support/any-frame.ts';
 

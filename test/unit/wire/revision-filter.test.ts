@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 
 import type { PastQuery, TxnOperation } from '../../../src/kv/contract/operation.ts';
-import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/client-codec.ts';
-import type { ClientMessage } from '../../../src/wire/client-protocol.ts';
+import { decodeClientFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
+import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operation-codec.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { LIMITS } from './formats.ts';
 

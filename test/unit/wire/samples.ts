@@ -2,9 +2,9 @@
 import type { Operation } from '../../../src/kv/contract/operation.ts';
 import type { Message } from '../../../src/raft/contract/message.ts';
 import type { MemberId } from '../../../src/raft/contract/types.ts';
-import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/client-protocol.ts';
-import type { PeerMessage } from '../../../src/wire/peer-protocol.ts';
-import type { WatchEvent } from '../../../src/wire/watch-events.ts';
+import type { ClientMessage, ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
+import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
 
 type OneOfEach<U extends { readonly type: string }> = { readonly [K in U['type']]: Extract<U, { type: K }> };
 

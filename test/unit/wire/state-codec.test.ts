@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StateRow } from '../../../src/kv/contract/state-row.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { StateRowReader } from '../../../src/wire/state-codec.ts';
+import { StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateStream } from '../../support/state-stream.ts';
 

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 
-type Coders = typeof import('../../../src/wire/text-coders.ts');
+type Coders = typeof import('../../../src/wire/bytes/text-coders.ts');
 
 let plain: Coders;
 
 beforeAll(async () => {
   vi.stubGlobal('TextDecoder', undefined);
   vi.stubGlobal('TextEncoder', undefined);
-  plain = await import('../../../src/wire/text-coders.ts');
+  plain = await import('../../../src/wire/bytes/text-coders.ts');
   vi.unstubAllGlobals();
 });
 

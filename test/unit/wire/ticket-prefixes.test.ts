@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lineOf, ticketKey } from '../../../src/wire/ticket-prefixes.ts';
+import { lineOf, ticketKey } from '../../../src/wire/keys/ticket-prefixes.ts';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 

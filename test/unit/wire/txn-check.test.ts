@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import type { KeyRange, TxnOperation, TxnStep } from '../../../src/kv/contract/operation.ts';
-import { decodeOperation, encodeOperation } from '../../../src/wire/operation-codec.ts';
-import { checkTxn, isReadOnly } from '../../../src/wire/txn-check.ts';
+import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { checkTxn, isReadOnly } from '../../../src/wire/operations/txn-check.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const set = (key: string): TxnStep => ({

@@ -6,7 +6,7 @@
  * A new kind of operation is a new variant of the union. The compiler then shows where the checkers must handle it.
  */
 import type { Operation, Query, QueryResult, Reply, Revision } from '../../../kv/contract/operation.ts';
-import type { ReadLevel } from '../../../wire/client-protocol.ts';
+import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { Request } from '../../../kv/contract/request.ts';
 
 /** The lease id that means "none": in a record, the key has no lease; in a grant, the cluster chooses the id. */

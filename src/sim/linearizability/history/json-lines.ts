@@ -2,7 +2,7 @@
  * Reads and writes a history as JSON lines: one operation on each line, with the fields of history.ts. README.md has
  * examples. Other programs may leave out fields that have a default in json-tables.ts.
  */
-import { READ_LEVELS } from '../../../wire/read-level.ts';
+import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { MalformedHistory } from './assumptions.ts';
 import type { Answer, ClientOperation, History, Outcome } from './history.ts';
 import { endMs, number, oneOf, record, text, union, Unshapely, withDefault } from './json-shape.ts';

@@ -1,5 +1,5 @@
 import type { Operation, TxnStep } from '../../../kv/contract/operation.ts';
-import { NODE_RECORDS } from '../../../wire/node-records.ts';
+import { NODE_RECORDS } from '../../../wire/keys/node-records.ts';
 
 /** Whether a node, not a client, has issued this write: a transaction that records a failover, a drill or a backup. */
 export function isOfNode(operation: Operation): boolean {

@@ -1,6 +1,6 @@
 /** Checks answered reads: their content against the replay, their consistency level, and their revision. */
 import type { Revision } from '../../../kv/contract/operation.ts';
-import { isLinearizable } from '../../../wire/read-level.ts';
+import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { MalformedHistory } from '../history/assumptions.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';

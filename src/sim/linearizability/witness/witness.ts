@@ -6,7 +6,7 @@
  * The caller guarantees that the log is complete: from the first entry to after the last operation of the history.
  */
 import type { LeaseOperation } from '../../../kv/contract/operation.ts';
-import { isLinearizable } from '../../../wire/read-level.ts';
+import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { checkAssumptions, MalformedHistory } from '../history/assumptions.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';

@@ -8,7 +8,7 @@ import {
   SimulatedDisk,
 } from '../../../../src/sim/disk/index.ts';
 import { type DataDirectory, type LogStore, openDataDirectory } from '../../../../src/storage/index.ts';
-import type { Genesis } from '../../../../src/wire/peer-protocol.ts';
+import type { Genesis } from '../../../../src/wire/messages/peer-protocol.ts';
 import { MEMBERS, wholeLog } from '../../../unit/storage/log-calls.ts';
 import { apply, EMPTY, lastOf, type Model, modelOf, type Step, writeFor } from '../../storage/model.ts';
 

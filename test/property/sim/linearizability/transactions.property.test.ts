@@ -16,11 +16,11 @@ import {
 } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { Memory } from '../../../../src/sim/workload/memory.ts';
-import { drawOperation } from '../../../../src/sim/workload/operations.ts';
-import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/envelope.ts';
+import { Memory } from '../../../../src/sim/workload/requests/memory.ts';
+import { drawOperation } from '../../../../src/sim/workload/requests/operations.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { levelOf } from '../../../../src/wire/read-level.ts';
+import { levelOf } from '../../../../src/wire/messages/read-level.ts';
 
 interface Recorded {
   readonly history: readonly ClientOperation[];

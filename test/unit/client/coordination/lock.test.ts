@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../../src/client/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
-import { decodeAcknowledged, kindOf } from '../../../../src/wire/acknowledged-operation.ts';
+import { decodeAcknowledged, kindOf } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { KIND } from '../../../../src/wire/operation-kinds.ts';
+import { KIND } from '../../../../src/wire/operations/operation-kinds.ts';
 import { failed } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 import { standing, traces } from '../../../support/lines.ts';

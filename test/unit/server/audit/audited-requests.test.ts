@@ -6,7 +6,7 @@ import { AccessRules } from '../../../../src/server/authorization/access-rules.t
 import { KeyRanges } from '../../../../src/server/authorization/key-ranges.ts';
 import { parseKeys } from '../../../../src/server/config/keys-text.ts';
 import type { AuditRecord } from '../../../../src/server/contract/audit.ts';
-import type { ClientMessage } from '../../../../src/wire/client-protocol.ts';
+import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { between, bytes, compact, put } from '../../kv/store.ts';
 import { Bench, write } from '../loop-bench.ts';
 

@@ -4,7 +4,7 @@ import { textRange } from '../../../../src/kv/tables/key-text.ts';
 import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
 import { keysText, parseKeys } from '../../../../src/server/config/keys-text.ts';
 import type { Need } from '../../../../src/server/authorization/needs.ts';
-import { lineOf, ticketKey } from '../../../../src/wire/ticket-prefixes.ts';
+import { lineOf, ticketKey } from '../../../../src/wire/keys/ticket-prefixes.ts';
 
 const RULES = AccessRules.parse(
   `# Who may do what.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { AccessRules } from '../../../../src/server/authorization/access-rules.ts';
-import type { ClientMessage } from '../../../../src/wire/client-protocol.ts';
+import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { Bench, increment } from '../loop-bench.ts';
 
 /** The caller of connection 1 is `token:1`. */

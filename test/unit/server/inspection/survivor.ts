@@ -1,8 +1,8 @@
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
 import type { Entry } from '../../../../src/raft/contract/entry.ts';
-import { encodeEnvelope } from '../../../../src/wire/envelope.ts';
-import { encodeOperation } from '../../../../src/wire/operation-codec.ts';
-import type { Genesis } from '../../../../src/wire/peer-protocol.ts';
+import { encodeEnvelope } from '../../../../src/wire/log/envelope.ts';
+import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
+import type { Genesis } from '../../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../../kv/store.ts';
 import { openFolder, temporaryFolder } from '../../storage/fixtures.ts';
 import { append, MEMBERS, written } from '../../storage/log-calls.ts';

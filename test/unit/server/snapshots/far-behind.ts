@@ -1,6 +1,6 @@
 /** A node of a two-node cluster that needs a snapshot, and the snapshots of the other node. */
 import { expect } from 'vitest';
-import type { PeerMessage } from '../../../../src/wire/peer-protocol.ts';
+import type { PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { LoneNode, memberNamed } from './lone-node.ts';
 import { instantDisk, SnapshotNode } from './snapshot-nodes.ts';
 

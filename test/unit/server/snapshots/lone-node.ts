@@ -1,15 +1,15 @@
 /** One node without ports, with a disk in memory and a manual clock. */
 import { machineHost } from '../../../../src/server/node/machine-host.ts';
-import { memberId } from '../../../../src/wire/member-id.ts';
+import { memberId } from '../../../../src/wire/names/member-id.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
 import { CoreLifecycle } from '../../../../src/server/node/core-lifecycle.ts';
 import { type HostClock, type NodeHost } from '../../../../src/server/contract/host.ts';
 import type { NodeCore } from '../../../../src/server/node/node-core.ts';
 import { resolveSettings } from '../../../../src/server/config/resolve.ts';
 import { type DataDirectory, openDataDirectory, type Place } from '../../../../src/storage/index.ts';
-import type { ServerMessage } from '../../../../src/wire/client-protocol.ts';
-import { encodeOperation } from '../../../../src/wire/operation-codec.ts';
-import type { Genesis, PeerMessage } from '../../../../src/wire/peer-protocol.ts';
+import type { ServerMessage } from '../../../../src/wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
+import type { Genesis, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
 import { put } from '../../kv/store.ts';
 import { type MemoryDisk, turn } from '../../storage/memory-disk.ts';
 import { CHUNK_BYTES } from '../../storage/memory-log.ts';

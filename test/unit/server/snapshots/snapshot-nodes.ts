@@ -7,7 +7,7 @@ import type { Restored } from '../../../../src/server/snapshots/restore.ts';
 import { StageClock } from '../../../../src/server/metrics/stage-clock.ts';
 import { Snapshots } from '../../../../src/server/snapshots/snapshots.ts';
 import type { SnapshotFiles } from '../../../../src/storage/snapshots/snapshot-files.ts';
-import type { PeerMessage, SnapshotManifest } from '../../../../src/wire/peer-protocol.ts';
+import type { PeerMessage, SnapshotManifest } from '../../../../src/wire/messages/peer-protocol.ts';
 import { put, Store } from '../../kv/store.ts';
 import { MEMBERS, nodeId } from '../../storage/log-calls.ts';
 import { MemoryDisk, turn } from '../../storage/memory-disk.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
 import type { MemberId } from '../../../../src/raft/contract/types.ts';
-import { asMemberId } from '../../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { GONE_AFTER_MS, HAND_OVER_EVERY_MS } from '../../../../src/server/space/space-keeper.ts';
-import type { ClientMessage } from '../../../../src/wire/client-protocol.ts';
-import { encodeOperation } from '../../../../src/wire/operation-codec.ts';
+import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { OPERATIONS } from '../../wire/samples.ts';
 import { Bench, get, increment, N1, N2 } from '../loop-bench.ts';
 

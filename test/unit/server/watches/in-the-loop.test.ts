@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
-import type { ClientMessage, ServerMessage } from '../../../../src/wire/client-protocol.ts';
-import { encodeOperation } from '../../../../src/wire/operation-codec.ts';
-import { decodeWatchEvents } from '../../../../src/wire/watch-events.ts';
+import type { ClientMessage, ServerMessage } from '../../../../src/wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
+import { decodeWatchEvents } from '../../../../src/wire/messages/watch-events.ts';
 import { ALL, compact, put, remove } from '../../kv/store.ts';
 import { Bench, increment } from '../loop-bench.ts';
 

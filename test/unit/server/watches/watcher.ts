@@ -1,12 +1,12 @@
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { Operation } from '../../../../src/kv/index.ts';
 import { LeaderView } from '../../../../src/server/contract/leader-view.ts';
-import { asMemberId } from '../../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import type { NodeLimits } from '../../../../src/server/config/settings.ts';
 import { Watches } from '../../../../src/server/watches/watches.ts';
-import type { ClientMessage, ServerMessage } from '../../../../src/wire/client-protocol.ts';
+import type { ClientMessage, ServerMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { decodeWatchEvents } from '../../../../src/wire/watch-events.ts';
+import { decodeWatchEvents } from '../../../../src/wire/messages/watch-events.ts';
 import { ALL, Store, text } from '../../kv/store.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
 

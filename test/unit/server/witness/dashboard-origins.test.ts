@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { DashboardOrigins } from '../../../../src/server/events/dashboard-origins.ts';
-import { refuseRequest, refuseUpgrade } from '../../../../src/transport/admission.ts';
+import { refuseRequest, refuseUpgrade } from '../../../../src/transport/listener/admission.ts';
 
 const pages = new DashboardOrigins(false);
 pages.learn('n1', '10.0.0.1:7400');

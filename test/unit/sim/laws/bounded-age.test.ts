@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { nodeId } from '../../../property/raft/ids.ts';
 import type { Entry } from '../../../../src/raft/index.ts';
-import { BoundedAge } from '../../../../src/sim/laws/bounded-age.ts';
+import { BoundedAge } from '../../../../src/sim/laws/service/bounded-age.ts';
 
 const entry = (index: number): Entry => ({ index, term: 1, kind: 'command', data: new Uint8Array(0) });
 

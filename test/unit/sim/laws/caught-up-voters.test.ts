@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Membership, MemberId } from '../../../../src/raft/index.ts';
 import { newBooks } from '../../../../src/sim/laws/all-laws.ts';
-import { CaughtUpVoters } from '../../../../src/sim/laws/caught-up-voters.ts';
-import type { Observation } from '../../../../src/sim/laws/law.ts';
+import { CaughtUpVoters } from '../../../../src/sim/laws/raft/caught-up-voters.ts';
+import type { Observation } from '../../../../src/sim/laws/model/law.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 import { History, VOTERS } from './history.ts';
 

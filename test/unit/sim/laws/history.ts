@@ -8,7 +8,7 @@ import type {
   Role,
   TermRun,
 } from '../../../../src/raft/index.ts';
-import type { Observation } from '../../../../src/sim/laws/law.ts';
+import type { Observation } from '../../../../src/sim/laws/model/law.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 
 export const VOTERS: readonly MemberId[] = ['n1', 'n2', 'n3'].map(nodeId);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Laws, lawsFor, newBooks } from '../../../../src/sim/laws/all-laws.ts';
-import { LawBroken, type Observation } from '../../../../src/sim/laws/law.ts';
+import { LawBroken, type Observation } from '../../../../src/sim/laws/model/law.ts';
 import { COMMIT_CASES } from './commit-cases.ts';
 import { DISK_CASES } from './disk-cases.ts';
 import { ELECTION_CASES } from './election-cases.ts';

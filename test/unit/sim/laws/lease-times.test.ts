@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
-import { checkLeaseTimes } from '../../../../src/sim/laws/lease-times.ts';
-import type { TimedEntry } from '../../../../src/sim/laws/lease-times.ts';
+import { checkLeaseTimes } from '../../../../src/sim/laws/service/lease-times.ts';
+import type { TimedEntry } from '../../../../src/sim/laws/service/lease-times.ts';
 import { request } from '../../kv/store.ts';
 
 const TTL_MS = 1_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Liveness, livenessOptions } from '../../../../src/sim/laws/liveness.ts';
+import { Liveness, livenessOptions } from '../../../../src/sim/laws/service/liveness.ts';
 import { allStart } from './law-case.ts';
 import { History, VOTERS } from './history.ts';
 

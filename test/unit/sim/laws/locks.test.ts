@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LockBook } from '../../../../src/sim/laws/locks.ts';
+import { LockBook } from '../../../../src/sim/laws/service/locks.ts';
 
 const newBook = (): LockBook => new LockBook(() => 7);
 

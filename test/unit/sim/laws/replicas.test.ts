@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../../src/kv/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../../src/kv/state-machine.ts';
-import { checkReplicas } from '../../../../src/sim/laws/replicas.ts';
+import { checkReplicas } from '../../../../src/sim/laws/service/replicas.ts';
 import type { CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { nodeId } from '../../../property/raft/ids.ts';
 import { ALL, compact, put, remove, request } from '../../kv/store.ts';

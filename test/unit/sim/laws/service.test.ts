@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { asMemberId } from '../../../../src/wire/member-id.ts';
-import { Service } from '../../../../src/sim/laws/service.ts';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
+import { Service } from '../../../../src/sim/laws/service/service.ts';
 
 const [A, B, C] = [asMemberId('n1'), asMemberId('n2'), asMemberId('n3')];
 

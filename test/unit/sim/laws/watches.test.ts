@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { checkWatches, wordsOf } from '../../../../src/sim/laws/watches.ts';
-import type { WatchSight, WatchStory } from '../../../../src/sim/laws/watches.ts';
-import type { TimedEntry } from '../../../../src/sim/laws/lease-times.ts';
+import { checkWatches, wordsOf } from '../../../../src/sim/laws/service/watches.ts';
+import type { WatchSight, WatchStory } from '../../../../src/sim/laws/service/watches.ts';
+import type { TimedEntry } from '../../../../src/sim/laws/service/lease-times.ts';
 import { SESSION_LIMITS } from '../../../../src/kv/sessions/session-table.ts';
 import type { Operation } from '../../../../src/kv/index.ts';
 import { ALL, bytes, compact, one, put, remove, request } from '../../kv/store.ts';

@@ -1,5 +1,5 @@
 /** Two hosts and a listener, with the received messages. */
-import { asMemberId } from '../../../../src/wire/member-id.ts';
+import { asMemberId } from '../../../../src/wire/names/member-id.ts';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
 import { TraceHash } from '../../../../src/sim/kernel/trace-hash.ts';
@@ -7,7 +7,7 @@ import { Network } from '../../../../src/sim/network/network.ts';
 import type { Port } from '../../../../src/sim/network/network.ts';
 import type { SimulatedSocket } from '../../../../src/sim/network/simulated-socket.ts';
 import { Weather } from '../../../../src/sim/network/weather.ts';
-import { decodePeerFrame, encodePeerMessages } from '../../../../src/wire/peer-codec.ts';
+import { decodePeerFrame, encodePeerMessages } from '../../../../src/wire/messages/peer-codec.ts';
 
 export class Resident {
   readonly host: string;

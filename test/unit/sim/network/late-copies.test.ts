@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { Kernel } from '../../../../src/sim/kernel/kernel.ts';
 import { LateCopies } from '../../../../src/sim/network/late-copies.ts';
 import { SimulatedSocket } from '../../../../src/sim/network/simulated-socket.ts';
-import { ClientMachine } from '../../../../src/sim/workload/simulated-client.ts';
+import { ClientMachine } from '../../../../src/sim/workload/recording/simulated-client.ts';
 import {
   decodeClientFrame,
   encodeClientMessages,
   encodeServerMessages,
-} from '../../../../src/wire/client-codec.ts';
-import type { ClientMessage } from '../../../../src/wire/client-protocol.ts';
+} from '../../../../src/wire/messages/client-codec.ts';
+import type { ClientMessage } from '../../../../src/wire/messages/client-protocol.ts';
 
 const NOWHERE = { transmit: () => {}, later: () => {}, forget: () => {} };
 const LIMITS = { frameBytesMax: 1 << 20 };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { aheadMs, behindMs } from '../../../../src/sim/swarm/clock-grace.ts';
-import type { Fault } from '../../../../src/sim/swarm/faults.ts';
+import { aheadMs, behindMs } from '../../../../src/sim/swarm/plan/clock-grace.ts';
+import type { Fault } from '../../../../src/sim/swarm/plan/faults.ts';
 
 const timing = { heartbeatMs: 50, electionTimeoutMinMs: 300, electionTimeoutMaxMs: 600 };
 const rounding = aheadMs({ faults: [], timing }, 0, 1_000);

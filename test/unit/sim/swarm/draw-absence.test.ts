@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { RandomSource } from '../../../../src/sim/kernel/random.ts';
-import { withAbsence } from '../../../../src/sim/swarm/draw-absence.ts';
-import type { Fault } from '../../../../src/sim/swarm/faults.ts';
+import { withAbsence } from '../../../../src/sim/swarm/plan/draw-absence.ts';
+import type { Fault } from '../../../../src/sim/swarm/plan/faults.ts';
 
 const CLUSTER = {
   size: 5,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { LawBroken } from '../../../../src/sim/laws/law.ts';
+import { LawBroken } from '../../../../src/sim/laws/model/law.ts';
 import { breachOf, minimise, withFaults } from '../../../../src/sim/swarm/minimise.ts';
-import { drawPlan } from '../../../../src/sim/swarm/draw-plan.ts';
-import type { Plan } from '../../../../src/sim/swarm/plan.ts';
+import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
+import type { Plan } from '../../../../src/sim/swarm/plan/plan.ts';
 
 const plan = drawPlan(11);
 const held = new LawBroken('another law', null, 0, 'of no matter');

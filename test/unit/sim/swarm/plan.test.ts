@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { EXTRA_KINDS } from '../../../../src/sim/swarm/draw-extras.ts';
-import { HARM_KINDS } from '../../../../src/sim/swarm/faults.ts';
-import type { Fault } from '../../../../src/sim/swarm/faults.ts';
-import { HEAVY_KINDS } from '../../../../src/sim/swarm/heavy-load.ts';
-import { drawPlan } from '../../../../src/sim/swarm/draw-plan.ts';
-import type { Plan } from '../../../../src/sim/swarm/plan.ts';
+import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/draw-extras.ts';
+import { HARM_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
+import type { Fault } from '../../../../src/sim/swarm/plan/faults.ts';
+import { HEAVY_KINDS } from '../../../../src/sim/swarm/plan/heavy-load.ts';
+import { drawPlan } from '../../../../src/sim/swarm/plan/draw-plan.ts';
+import type { Plan } from '../../../../src/sim/swarm/plan/plan.ts';
 
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed);
 

@@ -1,0 +1,83 @@
+/**
+ * A doubly linked queue of requests, from which any request can be removed. The pointers are fields of the requests and
+ * are cleared on removal. A Set would keep settled requests in memory (open-requests.ts explains why).
+ */
+import type { Request } from '../state/request.ts';
+
+export class Lane {
+  #first: Request | null = null;
+  #last: Request | null = null;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get first(): Request | null {
+    return this.#first;
+  }
+
+  /** Inserts `request` in front of `behind`, which must be in this lane; at the end if `behind` is null. */
+  push(request: Request, behind: Request | null = null): void {
+    const before = behind === null ? this.#last : behind.before;
+    request.lane = this;
+    request.before = before;
+    request.behind = behind;
+    if (before === null) this.#first = request;
+    else before.behind = request;
+    if (behind === null) this.#last = request;
+    else behind.before = request;
+    this.#size += 1;
+  }
+
+  /** Moves all requests of another lane here, in the order of their arrival. */
+  join(other: Lane): void {
+    let behind = this.#first;
+    for (const request of other) {
+      other.remove(request);
+      while (behind !== null && behind.arrival < request.arrival) behind = behind.behind;
+      this.push(request, behind);
+    }
+  }
+
+  /** Removes a request, which must be in this lane. */
+  remove(request: Request): void {
+    const { before, behind } = request;
+    if (before === null) this.#first = behind;
+    else before.behind = behind;
+    if (behind === null) this.#last = before;
+    else behind.before = before;
+    request.lane = null;
+    request.before = null;
+    request.behind = null;
+    this.#size -= 1;
+  }
+
+  /** Iterates from first to last. The loop body may remove the current request. */
+  *[Symbol.iterator](): Generator<Request> {
+    let request = this.#first;
+    while (request !== null) {
+      const { behind } = request;
+      yield request;
+      request = behind;
+    }
+  }
+}
+
+/** Iterates over two lanes in the order of arrival. Skips the rest of `other` once `mayGo` returns false. */
+export function* inTurn(one: Lane, other: Lane, mayGo: () => boolean): Generator<Request> {
+  let [first, second] = [one.first, other.first];
+  for (;;) {
+    const isSecond = second !== null && (first === null || second.arrival < first.arrival);
+    if (isSecond && !mayGo()) {
+      second = null;
+      continue;
+    }
+    const request = isSecond ? second : first;
+    if (request === null) return;
+    // Advance before yielding, because the consumer may remove the request from its lane.
+    if (isSecond) second = request.behind;
+    else first = request.behind;
+    yield request;
+  }
+}

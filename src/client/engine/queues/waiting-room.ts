@@ -1,0 +1,181 @@
+/**
+ * The queues of requests that are not in flight: those that are ready to send, in the order of arrival, and those that
+ * wait for a retry. Count, bytes and expected wait are limited, so a program that outpaces the cluster gets OVERLOADED.
+ */
+import { KeyOrder } from './key-order.ts';
+import { inTurn, Lane } from './lane.ts';
+import { DELAYED, QUEUED } from '../state/link.ts';
+import type { OpenRequests } from '../state/open-requests.ts';
+import { QueuePace } from './queue-pace.ts';
+import type { Request } from '../state/request.ts';
+import type { RetryBudget } from '../rules/retry-policy.ts';
+import { lacksSession } from '../sessions/session-writes.ts';
+import { type Millis, WAITING_BYTES_MAX, WAITING_MAX, waitMsMax } from '../rules/timing.ts';
+import { isUrgent, wantsLeader, type Work } from '../rules/work.ts';
+
+export class WaitingRoom {
+  readonly #aheadLane = new Lane();
+  readonly #leaderLane = new Lane();
+  /**
+   * Writes without a sequence number. They have their own lane so that all of them, thousands under overload, can be
+   * skipped at once while the session has no free number.
+   */
+  readonly #unnumberedLane = new Lane();
+  readonly #anyLane = new Lane();
+  readonly #delayed = new Lane();
+  /** Requests that wait for a retry token (RetryBudget). */
+  readonly #tokenless = new Lane();
+  readonly #open: OpenRequests;
+  #bytes = 0;
+  #arrivals = 0;
+  #lastHold = 0;
+  /** The calls of `holdWrites` that are still in force, oldest first. */
+  readonly #holds = new Set<number>();
+  /** Writes that `holdWrites` holds back, each with the number of the latest hold at the time of its arrival. */
+  readonly #heldBack = new Map<Request, number>();
+  readonly order = new KeyOrder();
+  readonly #pace = new QueuePace();
+  /** Number of queued requests, including writes that wait for earlier writes to the same key (key-order.ts). */
+  #queued = 0;
+  /** Requests that left the queue since the last turn. */
+  #left = 0;
+
+  constructor(open: OpenRequests) {
+    this.#open = open;
+  }
+
+  /**
+   * Yields the queues in the order in which they are sent: urgent requests, requests for the leader, then reads that
+   * any node can serve. Those reads have their own queue so that a full leader does not block them. `hasNumber` returns
+   * whether another write can get a sequence number now.
+   */
+  *lines(hasNumber: () => boolean): Generator<Iterable<Request>> {
+    yield this.#aheadLane;
+    do yield inTurn(this.#leaderLane, this.#unnumberedLane, hasNumber);
+    while (this.order.letGo(this.#unnumberedLane));
+    yield this.#anyLane;
+  }
+
+  /** Whether a write waits for a session, or for a free sequence number. */
+  get someLacksSession(): boolean {
+    return this.#unnumberedLane.size > 0;
+  }
+
+  get someLackToken(): boolean {
+    return this.#tokenless.size > 0;
+  }
+
+  get size(): number {
+    return this.#queued + this.#delayed.size + this.#tokenless.size;
+  }
+
+  /** Whether a new request is accepted, given the queue's size and expected wait. Retries are never checked. */
+  admits(timeoutMs: Millis, now: Millis): boolean {
+    if (this.size === 0) return true;
+    if (this.size >= WAITING_MAX || this.#bytes >= WAITING_BYTES_MAX) return false;
+    return this.#pace.waitMs(this.#queued, now) <= waitMsMax(timeoutMs);
+  }
+
+  /**
+   * Whether there is room for a request that bypasses `admits` (see `isNeverRefused`). Its limit is twice
+   * `WAITING_MAX`, or three times for an urgent request.
+   */
+  hasRoomFor(work: Work): boolean {
+    return this.size < (isUrgent(work) ? 3 : 2) * WAITING_MAX;
+  }
+
+  /** Holds back writes that arrive from now on, until this hold and all older ones are released. */
+  holdWrites(): number {
+    this.#lastHold += 1;
+    this.#holds.add(this.#lastHold);
+    return this.#lastHold;
+  }
+
+  letWritesGo(hold: number): void {
+    this.#holds.delete(hold);
+    if (this.#holds.size === 0) this.#heldBack.clear();
+  }
+
+  isHeldBack(request: Request): boolean {
+    if (this.order.holds(request)) return true;
+    const [oldest] = this.#heldBack.size === 0 ? [] : this.#holds;
+    return oldest !== undefined && oldest <= (this.#heldBack.get(request) ?? 0);
+  }
+
+  enqueue(request: Request): void {
+    const isNew = request.attempts === 0;
+    if (this.#holds.size > 0 && isNew && request.work.kind === 'write') {
+      this.#heldBack.set(request, this.#lastHold);
+    }
+    if (!isNew) {
+      this.order.block(request);
+      this.#open.wake(request, request.deadline);
+    }
+    this.#arrivals += 1;
+    request.arrival = this.#arrivals;
+    request.place = QUEUED;
+    this.#laneOf(request).push(request);
+    this.#queued += 1;
+    this.#bytes += request.bytes;
+  }
+
+  delay(request: Request, until: Millis): void {
+    this.order.block(request);
+    this.#delay(request, this.order.turnOf(request, until), this.#delayed);
+  }
+
+  awaitToken(request: Request): void {
+    this.order.block(request);
+    this.#delay(request, request.deadline, this.#tokenless);
+  }
+
+  #delay(request: Request, until: Millis, lane: Lane): void {
+    this.#open.wake(request, until);
+    request.place = DELAYED;
+    lane.push(request);
+    this.#bytes += request.bytes;
+  }
+
+  remove(request: Request): void {
+    const { lane } = request;
+    if (lane === null) return;
+    if (this.#heldBack.size > 0) this.#heldBack.delete(request);
+    lane.remove(request);
+    this.#bytes -= request.bytes;
+    if (request.place !== QUEUED) return;
+    this.#queued -= 1;
+    this.#left += 1;
+  }
+
+  /** Queues the requests whose delay is over. Called in every turn. */
+  turn(now: Millis, budget: RetryBudget): void {
+    this.#pace.turn(this.#left, this.#queued, now);
+    this.#left = 0;
+    for (const request of this.#open.dueBy(now)) {
+      if (request.lane === this.#delayed) this.#endDelay(request);
+    }
+    for (const request of this.#tokenless) {
+      if (!budget.take(now)) return;
+      request.skipsBudget = true;
+      this.#endDelay(request);
+    }
+  }
+
+  /** Queues at once the delayed requests that satisfy `concerned`. */
+  endDelaysOf(concerned: (request: Request) => boolean): void {
+    for (const lane of [this.#delayed, this.#tokenless]) {
+      for (const request of lane) if (concerned(request)) this.#endDelay(request);
+    }
+  }
+
+  #endDelay(request: Request): void {
+    this.remove(request);
+    this.enqueue(request);
+  }
+
+  #laneOf(request: Request): Lane {
+    if (isUrgent(request.work)) return this.#aheadLane;
+    if (lacksSession(request)) return this.#unnumberedLane;
+    return wantsLeader(request.work) ? this.#leaderLane : this.#anyLane;
+  }
+}

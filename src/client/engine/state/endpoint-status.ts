@@ -1,0 +1,24 @@
+/** The public status of an endpoint. */
+import type { QuorateError } from '../../../wire/errors.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { Link } from './link.ts';
+
+export interface EndpointStatus {
+  /** `host:port`. */
+  readonly address: string;
+  /** The id of the node at this address; null if unknown. */
+  readonly node: string | null;
+  readonly state: 'connected' | 'connecting' | 'leaving' | 'disconnected';
+  /** Why the last attempt or connection ended. */
+  readonly failure: QuorateError | null;
+}
+
+export function endpointStatus({ address, nodeId, phase, failure }: Endpoint): EndpointStatus {
+  return { address, node: nodeId, state: stateOf(phase), failure };
+}
+
+function stateOf(phase: { readonly kind: string; readonly link?: Link }): EndpointStatus['state'] {
+  if (phase.kind === 'dialing') return 'connecting';
+  if (phase.link === undefined) return 'disconnected';
+  return phase.link.leaving ? 'leaving' : 'connected';
+}

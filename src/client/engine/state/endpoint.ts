@@ -1,0 +1,89 @@
+/** An address of a node, and the state of the connection to it. */
+import type { ErrorCode, QuorateError } from '../../../wire/errors.ts';
+import type { ConnectionId, Link } from './link.ts';
+import { type Random, redialDelayMs } from '../rules/retry-policy.ts';
+import { type Millis, REDIAL_LEFT_MS, REDIAL_REFUSED_MS, SETTLED_CONNECTION_MS } from '../rules/timing.ts';
+
+/** Error codes of permanent refusals: connecting again would give the same error. */
+const FOR_GOOD: readonly ErrorCode[] = [
+  'WRONG_CLUSTER',
+  'PROTOCOL_MISMATCH',
+  'UNAUTHENTICATED',
+  'INVALID_ARGUMENT',
+];
+
+export function isForGood(failure: QuorateError | null): failure is QuorateError {
+  return failure !== null && FOR_GOOD.includes(failure.code);
+}
+
+export type Phase =
+  /** Not connected. The next attempt to connect starts at `dialAt` or later. */
+  | { readonly kind: 'idle'; readonly dialAt: Millis }
+  /** Connecting, or waiting for the node's welcome message. The attempt fails at `deadline`. */
+  | { readonly kind: 'dialing'; readonly connection: ConnectionId; readonly deadline: Millis }
+  | { readonly kind: 'open'; readonly link: Link };
+
+export class Endpoint {
+  /** `host:port`. */
+  readonly address: string;
+  /** True if the caller configured this address. Unlike a discovered endpoint, a seed is never removed. */
+  readonly seed: boolean;
+  phase: Phase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
+  /** The id of the node that last answered at this address, or that the membership lists for it; null if unknown. */
+  nodeId: string | null;
+  /** Why the last attempt or connection ended; null after a welcome. */
+  failure: QuorateError | null = null;
+  #failures = 0;
+
+  constructor(address: string, seed: boolean, nodeId: string | null) {
+    this.address = address;
+    this.seed = seed;
+    this.nodeId = nodeId;
+  }
+
+  /** Whether the endpoint is connected to a node that is not leaving. */
+  get isUsable(): boolean {
+    return this.phase.kind === 'open' && !this.phase.link.leaving;
+  }
+
+  /**
+   * Handles a report that `nodeId` has this address. If another node answered here before, forgets that node's id, so
+   * that the next connection finds out which node is here now.
+   */
+  saidToBe(nodeId: string): void {
+    if (this.phase.kind !== 'open' && this.nodeId !== nodeId) this.nodeId = null;
+  }
+
+  welcomed(link: Link): void {
+    this.phase = { kind: 'open', link };
+    this.nodeId = link.nodeId;
+    this.failure = null;
+  }
+
+  /**
+   * Records a failed attempt or a lost connection. The backoff before reconnecting grows with each failure in a row.
+   */
+  failed(failure: QuorateError, now: Millis, random: Random): void {
+    const settled = this.phase.kind === 'open' && now - this.phase.link.openedAt >= SETTLED_CONNECTION_MS;
+    if (settled) this.#failures = 0;
+    const askedMs = failure.details.retryAfterMs ?? 0;
+    const leastMs = isForGood(failure) ? REDIAL_REFUSED_MS : askedMs;
+    const delayMs = Math.max(leastMs, redialDelayMs(this.#failures, random));
+    this.#failures += 1;
+    this.failure = failure;
+    this.phase = { kind: 'idle', dialAt: now + delayMs };
+  }
+
+  /** Extends the connection's timeouts by `pausedMs`, during which this process was paused and could not read. */
+  forgive(pausedMs: Millis): void {
+    const { phase } = this;
+    if (phase.kind === 'open') phase.link.forgive(pausedMs);
+    if (phase.kind === 'dialing') this.phase = { ...phase, deadline: phase.deadline + pausedMs };
+  }
+
+  /** The connection ended as planned: the node said goodbye, or is connected under another address. */
+  left(now: Millis): void {
+    this.#failures = 0;
+    this.phase = { kind: 'idle', dialAt: now + REDIAL_LEFT_MS };
+  }
+}

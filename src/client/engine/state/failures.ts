@@ -1,0 +1,207 @@
+/** Creates all errors of the engine, and decides which of several failures the caller gets. */
+import { type ErrorCode, type Outcome, QuorateError, untraced } from '../../../wire/errors.ts';
+import { isForGood } from './endpoint.ts';
+import type { Link } from './link.ts';
+import type { Request } from './request.ts';
+import { type Millis, OVERLOADED_RETRY_MS } from '../rules/timing.ts';
+import { isWrite } from '../rules/work.ts';
+
+/**
+ * Ranks error codes by how much they tell a caller whose request has timed out; higher is more informative. A node's
+ * report about the cluster ranks above its report about itself, and both rank above a missing answer.
+ */
+const RANKS: Partial<Record<ErrorCode, number>> = {
+  NO_QUORUM: 4,
+  RECOVERING: 3,
+  OVERLOADED: 3,
+  SHUTTING_DOWN: 2,
+  UNAVAILABLE: 1,
+  TIMEOUT: 0,
+};
+
+/** Returns the rank of an error. A code that is not in the table is a node's final answer and ranks highest. */
+function rankOf(error: QuorateError): number {
+  return RANKS[error.code] ?? Infinity;
+}
+
+/** Returns the more informative of two errors; the newer error if they rank equally. */
+export function betterError(older: QuorateError | null, newer: QuorateError): QuorateError {
+  return older !== null && rankOf(older) > rankOf(newer) ? older : newer;
+}
+
+/** Returns the error for the caller. `final` decides the outcome, and the most informative failure gives the reason. */
+export function lastWord(request: Request, final: QuorateError): QuorateError {
+  const bestError = betterError(request.bestError, final);
+  if (bestError === final) return final;
+  const { outcome } = final;
+  if (bestError.outcome === outcome) return bestError;
+  const message = `${bestError.message}; then ${final.message}`;
+  return new QuorateError(bestError.code, message, { outcome, details: bestError.details, cause: bestError });
+}
+
+export function queueFull(): QuorateError {
+  const message = 'too many requests are waiting in this client';
+  const details = { retryAfterMs: OVERLOADED_RETRY_MS };
+  return untraced(() => new QuorateError('OVERLOADED', message, { details }));
+}
+
+export function clientClosed(outcome: Outcome): QuorateError {
+  const effect = outcome === 'unknown' ? '; the write had been sent and may still be applied' : '';
+  return new QuorateError('CLOSED', `the client was closed${effect}`, { outcome });
+}
+
+export function abortedBy(request: Request, reason: unknown): QuorateError {
+  const outcome = effectSoFar(request);
+  const effect =
+    outcome === 'unknown' ? 'it had been sent and may still be applied' : 'it will not be applied';
+  const subject = isWrite(request) ? `the write was aborted; ${effect}` : 'the call was aborted';
+  return new QuorateError('ABORTED', subject, { outcome, cause: reason });
+}
+
+export function abortedAtOnce({ reason }: AbortSignal): QuorateError {
+  return new QuorateError('ABORTED', 'the call was aborted', { outcome: 'not-applied', cause: reason });
+}
+
+/**
+ * Returns the outcome of a request that ends now: `unknown` for a write that is in flight or had an attempt with an
+ * unknown outcome, and `not-applied` for other writes and for reads.
+ */
+export function effectSoFar(request: Request): Outcome {
+  return isWrite(request) && (request.outcomeUnknown || request.place.at === 'inFlight')
+    ? 'unknown'
+    : 'not-applied';
+}
+
+/** Changes the error's outcome from `not-applied` to `unknown` if an earlier attempt of the write may take effect. */
+export function asFarAsKnown(request: Request, error: QuorateError): QuorateError {
+  if (!request.outcomeUnknown || !isWrite(request) || error.outcome !== 'not-applied') return error;
+  const message = `${error.message}; an earlier attempt may have been applied`;
+  return new QuorateError(error.code, message, { outcome: 'unknown', details: error.details, cause: error });
+}
+
+/**
+ * Returns the error for a write that is not retried, because a later write to the same key may have been applied and
+ * the retry would undo it.
+ */
+export function overtaken({ bestError }: Request): QuorateError {
+  const why = bestError?.message ?? 'the session stores too many replies';
+  const message = `${why}; it was not repeated, as a later write may have changed the key`;
+  const options = { outcome: 'not-applied', details: bestError?.details ?? {} } as const;
+  return new QuorateError(bestError?.code ?? 'OVERLOADED', message, options);
+}
+
+export function withOperation(error: QuorateError, operation: string): QuorateError {
+  const details = { ...error.details, operation };
+  return new QuorateError(error.code, error.message, { outcome: error.outcome, details, cause: error.cause });
+}
+
+/**
+ * Adds to `error` that the write was sent without a session, and why. `resolve` cannot find the outcome of such a
+ * write.
+ */
+export function outsideOfSessions(error: QuorateError, refusal: QuorateError): QuorateError {
+  const message = `${error.message}; it was sent without a session: ${refusal.message}`;
+  const hint = refusal.details.hint ?? error.details.hint;
+  const details = hint === undefined ? error.details : { ...error.details, hint };
+  return new QuorateError(error.code, message, { outcome: error.outcome, details, cause: error.cause });
+}
+
+export function connectionLost(request: Request, link: Link, cause: QuorateError): QuorateError {
+  const outcome = effectSoFar(request);
+  const effect = outcome === 'unknown' ? 'before the write was answered' : 'before it answered';
+  return new QuorateError(
+    'UNAVAILABLE',
+    `the connection to ${link.nodeId} broke ${effect}: ${cause.message}`,
+    {
+      outcome,
+      cause,
+    },
+  );
+}
+
+export function noAnswer(request: Request, link: Link, now: Millis): QuorateError {
+  const outcome = effectSoFar(request);
+  const waitedMs = Math.round(now - request.submittedAt);
+  const effect = outcome === 'unknown' ? '; the write may have been applied, or may still be' : '';
+  return new QuorateError('TIMEOUT', `${link.nodeId} did not answer within ${waitedMs} ms${effect}`, {
+    outcome,
+  });
+}
+
+export function onlySilentNodes(links: readonly Link[]): QuorateError {
+  const names = links.map(({ nodeId }) => nodeId).join(', ');
+  return new QuorateError('UNAVAILABLE', `connected, but without an answer from ${names}`);
+}
+
+export function notSent(request: Request, now: Millis): QuorateError {
+  const waitedMs = Math.round(now - request.submittedAt);
+  const never = request.attempts === 0 ? ' and was never sent' : '';
+  const message = `the request waited ${waitedMs} ms for its turn on a connection${never}`;
+  return new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
+}
+
+export function nobodyLeads(links: readonly Link[]): QuorateError {
+  const names = links.map(({ nodeId }) => nodeId).join(', ');
+  return new QuorateError('NO_QUORUM', `connected to ${names}, but without a leader`);
+}
+
+/**
+ * Returns the error for a write that could not get a session. Its outcome is always `not-applied`: the write was never
+ * sent, even if the outcome of opening the session is unknown.
+ */
+export function noSession(cause: QuorateError): QuorateError {
+  if (cause.outcome === 'not-applied') return cause;
+  const message = `no session could be opened: ${cause.message}`;
+  return new QuorateError(cause.code, message, { outcome: 'not-applied', details: cause.details, cause });
+}
+
+export function requestTooLarge(actual: number, limit: number): QuorateError {
+  const message = `a request of ${actual} bytes; the most is ${limit}`;
+  return new QuorateError('REQUEST_TOO_LARGE', message, { details: { actual, limit } });
+}
+
+/** Returns the error for a watch whose next revision was compacted. It tells the caller how to start again. */
+export function forgottenHistory(next: number, cause: QuorateError): QuorateError {
+  const message = `the watch stood at revision ${next}, and ${cause.message}: begin anew from a snapshot`;
+  return new QuorateError('COMPACTED', message, { details: cause.details, cause });
+}
+
+export function forgottenWatch({ nodeId }: { readonly nodeId: string }): QuorateError {
+  return new QuorateError('UNAVAILABLE', `${nodeId} no longer reports on the watch`);
+}
+
+export function untakenWatch(): QuorateError {
+  return new QuorateError('TIMEOUT', 'no node has accepted the watch in time', { outcome: 'not-applied' });
+}
+
+export function brokenProtocol(link: Link, what: string): QuorateError {
+  return new QuorateError('FRAME_INVALID', `${link.nodeId} ${what}`);
+}
+
+export function wentSilent(link: Link, now: Millis): QuorateError {
+  return new QuorateError('UNAVAILABLE', `no message for ${Math.round(link.silentMs(now))} ms`);
+}
+
+export interface Unreached {
+  readonly address: string;
+  readonly seed: boolean;
+  readonly failure: QuorateError | null;
+}
+
+/** Returns the error for a client that can reach no node. The message lists each address with its failure. */
+export function unreachable(tried: readonly Unreached[]): QuorateError {
+  const attempts = tried.map(({ address, failure }) => {
+    // Node.js repeats the address: `connect ECONNREFUSED 127.0.0.1:7400`.
+    const met = failure?.message.replace(` ${address}`, '') ?? 'no answer yet';
+    return `${address}: ${met}`;
+  });
+  const message = `no endpoint could be reached (${attempts.join('; ')})`;
+  const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
+  // If every seed has refused permanently, report that refusal's code instead of UNAVAILABLE. Discovered endpoints are
+  // ignored, because they may belong to a former cluster and never answer again.
+  if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isForGood(failure))) {
+    return new QuorateError(cause.code, message, { details: cause.details, cause });
+  }
+  const hint = 'check that the nodes run, and their client addresses';
+  return new QuorateError('UNAVAILABLE', message, { cause, details: { hint } });
+}

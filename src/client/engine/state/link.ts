@@ -1,0 +1,234 @@
+/** A connection that a node has welcomed: its open requests, its watches, and when the node was last heard. */
+import type { ClientLimits, RequestId } from '../../../wire/messages/client-protocol.ts';
+import type { OpenWatch } from './open-watch.ts';
+import {
+  DEAD_MS,
+  FIRST_UPLOAD_BYTES_MAX,
+  LINK_BYTES_MAX,
+  type Millis,
+  OUTDATED_MS,
+  PING_BUSY_MS,
+  PING_HEARD_MS,
+  PING_IDLE_MS,
+  SUSPECT_MS,
+  UPLOAD_BYTES_MIN,
+  UPLOAD_BYTES_PER_MS_MIN,
+} from '../rules/timing.ts';
+import { isUrgent, isWrite, type Work } from '../rules/work.ts';
+
+/** The number by which the engine and the driver identify a socket. It is never reused. */
+export type ConnectionId = number;
+
+/** What a node reports about the leader. */
+export interface LeaderView {
+  readonly term: number;
+  readonly leader: string | null;
+}
+
+export type Place =
+  | { readonly at: 'queued' }
+  | { readonly at: 'delayed' }
+  | {
+      readonly at: 'inFlight';
+      readonly link: Link;
+      readonly sentAt: Millis;
+      /** The size of this request plus the bytes that were in flight on the connection when it was sent. */
+      readonly bytes: number;
+    }
+  | { readonly at: 'settled' };
+
+export const QUEUED: Place = { at: 'queued' };
+
+export const DELAYED: Place = { at: 'delayed' };
+
+export const SETTLED: Place = { at: 'settled' };
+
+/** The fields of a request that `Link` needs. */
+interface Carried {
+  readonly work: Work;
+  readonly bytes: number;
+  place: Place;
+}
+
+export class Link {
+  readonly connection: ConnectionId;
+  readonly nodeId: string;
+  readonly limits: ClientLimits;
+  readonly openedAt: Millis;
+  /** Number of requests in flight on this connection. */
+  inFlight = 0;
+  readonly watches = new Map<RequestId, OpenWatch>();
+  view: LeaderView;
+  /**
+   * The node said goodbye or is no longer a member. It gets no new requests, and the connection is closed once it is
+   * idle.
+   */
+  leaving = false;
+  /** True while a frame is partly received. Its messages cannot be read until it is complete. */
+  isArriving = false;
+  #bytes = 0;
+  /** The value of `view` when the node last answered a write. */
+  #wroteUnder: LeaderView | null = null;
+  /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
+  #shownPace: number | null = null;
+  #heardAt: Millis;
+  /** When the unanswered ping is estimated to reach the node; null if no ping is outstanding. */
+  #pingedAt: Millis | null = null;
+  #lastPingAt: Millis;
+  #nonce = 0;
+  #suspected = false;
+  /**
+   * Since when another node has reported a leader in a later term than this node's; null if none has. Infinity after
+   * `becomesOutdated` has returned true.
+   */
+  #outdatedSince: Millis | null = null;
+
+  constructor(
+    connection: ConnectionId,
+    welcome: { readonly nodeId: string; readonly limits: ClientLimits; readonly view: LeaderView },
+    now: Millis,
+  ) {
+    this.connection = connection;
+    this.nodeId = welcome.nodeId;
+    this.limits = welcome.limits;
+    this.view = welcome.view;
+    this.openedAt = now;
+    this.#heardAt = now;
+    this.#lastPingAt = now;
+  }
+
+  /** Whether the node reports itself as the leader. */
+  get isLeader(): boolean {
+    return this.view.leader === this.nodeId;
+  }
+
+  /**
+   * Whether the node has answered a write since its last report about the leader, which proves that it reaches the
+   * leader. The report alone is no proof, because nodes keep naming a dead leader for a while.
+   */
+  get handsOn(): boolean {
+    return this.#wroteUnder === this.view;
+  }
+
+  get #pace(): number {
+    return this.#shownPace ?? UPLOAD_BYTES_PER_MS_MIN;
+  }
+
+  /**
+   * Whether the connection can take this request now. An idle connection takes a request of any size. Urgent requests
+   * (`isUrgent`) ignore the byte limit and may use twice the node's limit of requests in flight.
+   */
+  hasRoomFor({ work, bytes }: Carried): boolean {
+    const most = Math.max(1, this.limits.inFlightMax);
+    if (isUrgent(work)) return this.inFlight < 2 * most;
+    const bytesMax = this.#shownPace === null ? FIRST_UPLOAD_BYTES_MAX : LINK_BYTES_MAX;
+    return this.inFlight === 0 || (this.inFlight < most && this.#bytes + bytes <= bytesMax);
+  }
+
+  add(request: Carried, sentAt: Millis): void {
+    this.inFlight += 1;
+    this.#bytes += request.bytes;
+    request.place = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
+  }
+
+  /** Returns the estimated time at which the request has reached the node, given the upload speed. */
+  arrivesBy({ place }: Carried): Millis {
+    return place.at === 'inFlight' ? place.sentAt + uploadBytes(place.bytes) / this.#pace : 0;
+  }
+
+  /**
+   * Records that the request was answered. It and all bytes before it have then arrived, which gives the upload speed.
+   */
+  arrived(request: Carried, now: Millis): void {
+    const { place } = request;
+    if (isWrite(request)) this.#wroteUnder = this.view;
+    if (place.at !== 'inFlight' || uploadBytes(place.bytes) === 0) return;
+    this.#shownPace = Math.max(UPLOAD_BYTES_PER_MS_MIN, uploadBytes(place.bytes) / (now - place.sentAt));
+  }
+
+  /** Removes a request from this connection's counts of requests and bytes in flight. */
+  release(request: Carried): void {
+    this.inFlight -= 1;
+    this.#bytes -= request.bytes;
+  }
+
+  /** Records that a frame or a part of a frame has arrived, which shows that the node is alive. */
+  heard(now: Millis, isArriving = false): void {
+    this.isArriving = isArriving;
+    this.#heardAt = now;
+    this.#pingedAt = null;
+    this.#suspected = false;
+  }
+
+  /** Returns true if the node has just become suspect (see `isSuspect`): once for each period of silence. */
+  becomesSuspect(now: Millis): boolean {
+    if (this.#suspected || !this.isSuspect(now)) return false;
+    this.#suspected = true;
+    return true;
+  }
+
+  /**
+   * Returns true, once, when this node's term has been lower than `term` for `OUTDATED_MS`. `term` is the newest term
+   * for which any node reports a leader.
+   */
+  becomesOutdated(term: number, now: Millis): boolean {
+    if (this.view.term >= term) this.#outdatedSince = null;
+    else this.#outdatedSince ??= now;
+    if (now < this.#outdatedAt) return false;
+    this.#outdatedSince = Infinity;
+    return true;
+  }
+
+  /** Whether a ping has been unanswered for `SUSPECT_MS`. A suspect node gets no new requests. */
+  isSuspect(now: Millis): boolean {
+    return this.#pingedAt !== null && now >= this.#pingedAt + SUSPECT_MS;
+  }
+
+  isDead(now: Millis): boolean {
+    return this.#pingedAt !== null && now >= this.#pingedAt + DEAD_MS;
+  }
+
+  silentMs(now: Millis): Millis {
+    return now - this.#heardAt;
+  }
+
+  /** If a ping is due, records it as sent and returns its nonce; otherwise returns null. */
+  ping(now: Millis): number | null {
+    if (this.#pingedAt !== null || now < this.#pingAt()) return null;
+    // The ping is queued behind the bytes in flight, so its timeout starts after their estimated upload time.
+    this.#pingedAt = now + uploadBytes(this.#bytes) / this.#pace;
+    this.#lastPingAt = now;
+    this.#nonce += 1;
+    return this.#nonce;
+  }
+
+  #pingAt(): Millis {
+    const isBusy = this.inFlight > 0 || this.watches.size > 0;
+    const silentAt = this.#heardAt + (isBusy ? PING_BUSY_MS : PING_IDLE_MS);
+    return Math.min(silentAt, this.#lastPingAt + PING_HEARD_MS);
+  }
+
+  /** Extends the ping timeout by `pausedMs`, during which this process was paused and could not read an answer. */
+  forgive(pausedMs: Millis): void {
+    if (this.#pingedAt !== null) this.#pingedAt += pausedMs;
+  }
+
+  wakeAt(now: Millis): Millis {
+    return Math.min(this.#outdatedAt, this.#silentAt(now));
+  }
+
+  /** When the node counts as outdated. Infinity while a frame is arriving, since it may report the new leader. */
+  get #outdatedAt(): Millis {
+    return this.#outdatedSince === null || this.isArriving ? Infinity : this.#outdatedSince + OUTDATED_MS;
+  }
+
+  #silentAt(now: Millis): Millis {
+    if (this.#pingedAt === null) return this.#pingAt();
+    return this.isSuspect(now) ? this.#pingedAt + DEAD_MS : this.#pingedAt + SUSPECT_MS;
+  }
+}
+
+/** Returns how many of the bytes in flight count towards upload time: those beyond `UPLOAD_BYTES_MIN`. */
+function uploadBytes(bytes: number): number {
+  return Math.max(0, bytes - UPLOAD_BYTES_MIN);
+}

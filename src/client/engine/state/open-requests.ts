@@ -1,0 +1,104 @@
+/**
+ * A hash table of all open requests by id. A request's place is its id modulo the table size. `RequestIds` assigns ids
+ * in sequence and skips an id whose place is taken, so there are no collisions.
+ *
+ * A Map would work, but creates garbage: as it is filled and emptied, it allocates one table after another, and each
+ * old table refers to the next. So the garbage collector would copy thousands of requests that were settled long ago.
+ */
+import type { Link } from './link.ts';
+import type { Request } from './request.ts';
+import { Timetable } from '../rules/timetable.ts';
+import type { Millis } from '../rules/timing.ts';
+
+const PLACES_MIN = 64;
+
+export class OpenRequests {
+  /** The table. Its length is a power of two, and at least twice the number of open requests. */
+  #places: (Request | null)[] = emptied(PLACES_MIN);
+  /** When each request is next due: to be retried, to move to another node, or to time out. */
+  #timetable = new Timetable(PLACES_MIN);
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Whether the table place for `id` is taken, by the request with this id or by another request. */
+  has(id: number): boolean {
+    return this.#places[id & (this.#places.length - 1)] !== null;
+  }
+
+  get(id: number): Request | undefined {
+    const request = this.#places[id & (this.#places.length - 1)];
+    return request?.id === id ? request : undefined;
+  }
+
+  add(request: Request): void {
+    this.#places[request.id & (this.#places.length - 1)] = request;
+    this.wake(request, request.deadline);
+    this.#size += 1;
+    if (2 * this.#size > this.#places.length) this.#grow();
+  }
+
+  /** Sets when the request is next due: at `at`, or at its deadline if that is earlier. */
+  wake(request: Request, at: Millis): void {
+    this.#timetable.set(request.id & (this.#places.length - 1), Math.min(at, request.deadline));
+  }
+
+  delete(request: Request): void {
+    const place = request.id & (this.#places.length - 1);
+    this.#places[place] = null;
+    this.#timetable.set(place, Infinity);
+    this.#size -= 1;
+  }
+
+  /** Returns the open requests that satisfy `concerned`, sorted by id, so the oldest come first. */
+  all(concerned: (request: Request) => boolean = () => true): Request[] {
+    const found: Request[] = [];
+    for (const request of this.#places) if (request !== null && concerned(request)) found.push(request);
+    return found.toSorted((a, b) => a.id - b.id);
+  }
+
+  get nextDue(): Millis {
+    return this.#timetable.next;
+  }
+
+  /** Returns the requests that are due at `now`, sorted by id. */
+  dueBy(now: Millis): Request[] {
+    const due = this.#timetable.dueBy(now).flatMap((place) => this.#places[place] ?? []);
+    return due.toSorted((a, b) => a.id - b.id);
+  }
+
+  /**
+   * Returns the request if it is in flight on this connection. Returns undefined if it was cancelled, moved or settled
+   * meanwhile.
+   */
+  inFlight(link: Link, id: number): Request | undefined {
+    const request = this.get(id);
+    return request !== undefined && isOn(link, request) ? request : undefined;
+  }
+
+  allInFlight(link: Link): Request[] {
+    return this.all((request) => isOn(link, request));
+  }
+
+  /** Doubles the table. This causes no collisions: ids that differ modulo n also differ modulo 2n. */
+  #grow(): void {
+    const [before, times] = [this.#places, this.#timetable];
+    this.#places = emptied(2 * before.length);
+    this.#timetable = new Timetable(this.#places.length);
+    for (const [place, request] of before.entries()) {
+      if (request === null) continue;
+      this.#places[request.id & (this.#places.length - 1)] = request;
+      this.wake(request, times.at(place));
+    }
+  }
+}
+
+function isOn(link: Link, { place }: Request): boolean {
+  return place.at === 'inFlight' && place.link === link;
+}
+
+function emptied(places: number): (Request | null)[] {
+  return Array.from({ length: places }, () => null);
+}

@@ -1,0 +1,183 @@
+/**
+ * A watch as its caller sees it: one stream, whichever nodes serve it.
+ *
+ *   waiting ──► attached ──► ended: closed here, or refused for a reason that holds on every node
+ *      ▲            │
+ *      └────────────┘ the connection broke, is silent or leaving; the node cannot serve it for now
+ *
+ *   revisions    ………… reported ………… │ next …………
+ *                 each came once,     │ requested from the next node: no gap and no duplicate
+ */
+import type {
+  KeyRange,
+  RequestId,
+  Revision,
+  ServerMessage,
+  WatchFilter,
+} from '../../../wire/messages/client-protocol.ts';
+import type { QuorateError } from '../../../wire/errors.ts';
+import type { Result } from '../../../wire/frames/frame.ts';
+import type { WatchEvent } from '../../../wire/messages/watch-events.ts';
+import {
+  type Millis,
+  WATCH_CREDIT_STEP_BYTES,
+  WATCH_PATIENCE_MS_MIN,
+  WATCH_WINDOW_BYTES,
+} from '../rules/timing.ts';
+
+export type WatchId = number;
+
+export interface WatchTerms {
+  readonly range: KeyRange;
+  readonly from: Revision;
+  readonly filter: WatchFilter;
+  readonly previous: boolean;
+  /** How often the node reports the progress of an idle watch. */
+  readonly progressMs: Millis;
+}
+
+/** What the engine reports to the owner of a watch: changes, progress, or the end of the watch. */
+export type WatchNews = { readonly watch: WatchId } & (
+  | {
+      readonly type: 'changes';
+      readonly revision: Revision;
+      readonly events: readonly WatchEvent[];
+      /** The encoded size of the batch. It is returned to the node as credit once the caller has read the batch. */
+      readonly bytes: number;
+    }
+  | { readonly type: 'progress'; readonly revision: Revision }
+  | { readonly type: 'ended'; readonly error: QuorateError }
+);
+
+/** The connection to a node that serves watches. */
+interface WatchedNode {
+  /** The id of the connection's socket. */
+  readonly connection: number;
+  readonly nodeId: string;
+  readonly watches: Map<RequestId, OpenWatch>;
+  /** True while a frame is partly received on this connection. */
+  readonly isArriving: boolean;
+}
+
+export interface Attachment {
+  readonly link: WatchedNode;
+  readonly request: RequestId;
+  readonly since: Millis;
+  /** When the node last sent events or progress for this watch. */
+  heardAt: Millis;
+  /** How many bytes the node may still send. Negative after a message that was larger than the remaining credit. */
+  credit: number;
+}
+
+type Progress = Extract<ServerMessage, { type: 'progress' }>;
+type Events = Extract<ServerMessage, { type: 'events' }>;
+
+export class OpenWatch {
+  readonly id: WatchId;
+  readonly terms: WatchTerms;
+  /** The next revision to deliver. All earlier revisions were reported to the caller. */
+  next: Revision;
+  attachment: Attachment | null = null;
+  /** When to look for a node again, while none serves the watch. */
+  retryAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The watch fails if no node has accepted it by this time. */
+  readonly deadline: Millis;
+  /** Number of failed attempts in a row. */
+  failures = 0;
+  avoid: WatchedNode | null = null;
+  bestError: QuorateError | null = null;
+  /** The events received so far of a revision that is split over several messages; null between revisions. */
+  #parts: { readonly revision: Revision; readonly events: WatchEvent[]; bytes: number } | null = null;
+  /** Bytes of events that were handed to the caller and that the caller has not read yet. */
+  #unconsumed = 0;
+
+  constructor(id: WatchId, terms: WatchTerms, deadline: Millis) {
+    this.id = id;
+    this.terms = terms;
+    this.next = terms.from;
+    this.deadline = deadline;
+  }
+
+  attached(attachment: Omit<Attachment, 'credit' | 'heardAt'>): number {
+    const credit = Math.max(0, WATCH_WINDOW_BYTES - this.#unconsumed);
+    this.attachment = { ...attachment, credit, heardAt: attachment.since };
+    return credit;
+  }
+
+  /** Detaches the watch from its node. A partly received revision is dropped; the next node sends all of it again. */
+  detached(): void {
+    this.attachment = null;
+    this.#parts = null;
+  }
+
+  /** Handles a progress message. Fails if the message moves past a revision that is only partly received. */
+  progress({ revision }: Progress): Result<WatchNews> {
+    if (this.#parts !== null && revision >= this.#parts.revision) {
+      return {
+        ok: false,
+        reason: `went on to ${revision} in the middle of revision ${this.#parts.revision}`,
+      };
+    }
+    this.next = Math.max(this.next, revision + 1);
+    return { ok: true, value: { watch: this.id, type: 'progress', revision: this.next - 1 } };
+  }
+
+  /**
+   * Handles an events message; `told` is its decoded events. The value is null if more messages of this revision
+   * follow. Fails if the revision is out of order.
+   */
+  events(message: Events, told: readonly WatchEvent[]): Result<WatchNews | null> {
+    const { revision, more, events: encoded } = message;
+    const begun = this.#parts?.revision ?? revision;
+    if (revision < this.next || revision !== begun) {
+      return {
+        ok: false,
+        reason: `told of revision ${revision} where ${Math.max(begun, this.next)} was due`,
+      };
+    }
+    if (this.attachment !== null) this.attachment.credit -= encoded.length;
+    if (this.#parts === null && !more) return this.#whole(revision, told, encoded.length);
+    const parts = (this.#parts ??= { revision, events: [], bytes: 0 });
+    for (const event of told) parts.events.push(event);
+    parts.bytes += encoded.length;
+    if (more) return { ok: true, value: null };
+    this.#parts = null;
+    return this.#whole(revision, parts.events, parts.bytes);
+  }
+
+  #whole(revision: Revision, events: readonly WatchEvent[], bytes: number): Result<WatchNews> {
+    this.next = revision + 1;
+    this.#unconsumed += bytes;
+    return { ok: true, value: { watch: this.id, type: 'changes', revision, events, bytes } };
+  }
+
+  consumed(bytes: number): void {
+    this.#unconsumed -= bytes;
+  }
+
+  /**
+   * Grants more credit and returns the bytes to send to the node; null if less than `WATCH_CREDIT_STEP_BYTES` is due.
+   * While the caller has nothing to read, a partly received revision does not count against the window. Otherwise a
+   * revision larger than the window could never be completed.
+   */
+  creditDue(): number | null {
+    const { attachment } = this;
+    if (attachment === null) return null;
+    const held = this.#unconsumed === 0 ? 0 : this.#unconsumed + (this.#parts?.bytes ?? 0);
+    const due = WATCH_WINDOW_BYTES - held - attachment.credit;
+    if (due < WATCH_CREDIT_STEP_BYTES) return null;
+    attachment.credit += due;
+    return due;
+  }
+
+  /** Whether the node seems to have lost this watch: it has credit, but has sent nothing for it for `patienceMs`. */
+  isForgotten(now: Millis): boolean {
+    const { attachment } = this;
+    const mayTell = attachment !== null && attachment.credit > 0 && !attachment.link.isArriving;
+    return mayTell && now >= attachment.heardAt + this.patienceMs;
+  }
+
+  get patienceMs(): Millis {
+    return Math.max(3 * this.terms.progressMs, WATCH_PATIENCE_MS_MIN);
+  }
+}

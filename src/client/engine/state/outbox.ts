@@ -1,0 +1,68 @@
+/** Collects the messages of a turn and packs them into as few frames as possible for each connection. */
+import type { ClientMessage } from '../../../wire/messages/client-protocol.ts';
+import type { ConnectionId } from './link.ts';
+import type { Request } from './request.ts';
+
+/**
+ * Size up to which messages are packed into one frame; a larger message gets its own frame. It is below the frame limit
+ * of every node (wire/defaults.ts).
+ */
+const FRAME_BYTES_TARGET = 256 * 1024;
+
+export interface Frame {
+  readonly connection: ConnectionId;
+  readonly messages: readonly ClientMessage[];
+}
+
+interface Filling {
+  messages: ClientMessage[];
+  bytes: number;
+}
+
+/** Estimated size in bytes of a control message, such as hello, ping or cancel. */
+const CONTROL_BYTES = 64;
+
+export class Outbox {
+  /**
+   * The frame that is being filled for each connection. Entries are reused between turns, because emptying and
+   * refilling a Map creates garbage (see open-requests.ts).
+   */
+  readonly #filling = new Map<ConnectionId, Filling>();
+  #frames: Frame[] = [];
+
+  add(connection: ConnectionId, message: ClientMessage, bytes: number = CONTROL_BYTES): void {
+    const filling = this.#filling.get(connection);
+    if (filling === undefined) {
+      this.#filling.set(connection, { messages: [message], bytes });
+      return;
+    }
+    if (filling.bytes + bytes > FRAME_BYTES_TARGET) this.#close(connection, filling);
+    filling.messages.push(message);
+    filling.bytes += bytes;
+  }
+
+  /** Sends a cancel message if the request is in flight, so that the node need not answer it. */
+  callOff({ id, place }: Request): void {
+    if (place.at === 'inFlight') this.add(place.link.connection, { type: 'cancel', id });
+  }
+
+  /** Drops the unsent messages of a connection that has closed. */
+  forget(connection: ConnectionId): void {
+    this.#filling.delete(connection);
+    this.#frames = this.#frames.filter((frame) => frame.connection !== connection);
+  }
+
+  take(): readonly Frame[] {
+    for (const [connection, filling] of this.#filling) this.#close(connection, filling);
+    const frames = this.#frames;
+    this.#frames = [];
+    return frames;
+  }
+
+  #close(connection: ConnectionId, filling: Filling): void {
+    if (filling.messages.length === 0) return;
+    this.#frames.push({ connection, messages: filling.messages });
+    filling.messages = [];
+    filling.bytes = 0;
+  }
+}

@@ -1,0 +1,196 @@
+/** Charts of request rate and latency. Dragging over a chart zooms in, and a double click resets the zoom. */
+import uPlot from 'uplot';
+import type { Span, Timeline } from './timeline-view.ts';
+import { count, milliseconds, roundUp } from '../data/format.ts';
+
+const HEIGHT = 130;
+/** The uPlot sync key. Charts with the same key share their cursor. */
+const CURSOR = 'past';
+/** While the cursor is outside the chart, the legend shows the average of this many latest data points. */
+const NOW_STEPS = 5;
+/** The range of the logarithmic latency axis, in milliseconds. */
+const LATENCY_MS = [1, 10_000] as const;
+
+interface Look {
+  readonly title: string;
+  readonly lines: readonly [string, string];
+  readonly text: (value: number) => string;
+  readonly scale: uPlot.Scale;
+  /** The values at which the y axis is labelled; uPlot chooses them by default. */
+  readonly splits?: number[];
+}
+
+const RATES: Look = {
+  title: 'Requests a second',
+  lines: ['reads', 'writes'],
+  text: (value) => count(Math.round(value)),
+  scale: { range: (_, __, max) => [0, roundUp(max)] },
+};
+const LATENCIES: Look = {
+  title: 'Time to answer',
+  lines: ['half within', '99 of 100 within'],
+  text: milliseconds,
+  // `distr: 3` is a logarithmic scale. uPlot declares an enum for it, but does not export it at run time.
+  // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
+  scale: { distr: 3, range: [...LATENCY_MS] },
+  splits: [1, 10, 100, 1_000, 10_000],
+};
+
+export class Charts {
+  readonly #rates: uPlot;
+  readonly #latencies: uPlot;
+  readonly #changed: () => void;
+  #changes: readonly number[] = [];
+  /** The part of the time axis that the user has zoomed into; null if the whole axis is shown. */
+  #zoom: Span | null = null;
+
+  /** `changed` is called when the user zooms in or resets the zoom. */
+  constructor(parent: HTMLElement, changed: () => void) {
+    this.#changed = changed;
+    this.#rates = this.#chart(parent, RATES);
+    this.#latencies = this.#chart(parent, LATENCIES);
+    new ResizeObserver(() => {
+      for (const chart of this.#all) chart.setSize({ width: parent.clientWidth, height: HEIGHT });
+    }).observe(parent);
+  }
+
+  /** Draws the timeline, and returns the part of the time axis that is visible. */
+  show({ span, times, rates, latencies, changes }: Timeline): Span {
+    this.#changes = changes;
+    if (this.#zoom !== null && this.#zoom.from < span.from) this.#zoom = null;
+    const shown = this.#zoom ?? span;
+    const seconds = times.map(secondsOf);
+    const most = LATENCY_MS[1];
+    const drawn = latencies.map((line) => line.map((ms) => (ms === null ? null : Math.min(ms, most))));
+    for (const [chart, lines] of [
+      [this.#rates, rates],
+      [this.#latencies, drawn],
+    ] as const) {
+      chart.batch(() => {
+        chart.setData([seconds, ...lines.map((line) => [...line])], false);
+        // Reset the legend, because the data moves under a resting cursor and the shown values would be stale.
+        chart.setLegend({ idxs: [] }, false);
+        chart.setScale('x', { min: secondsOf(shown.from), max: secondsOf(shown.to) });
+      });
+    }
+    return shown;
+  }
+
+  get #all(): readonly uPlot[] {
+    return [this.#rates, this.#latencies];
+  }
+
+  #chart(parent: HTMLElement, { title, lines, text, scale, splits }: Look): uPlot {
+    const axis = {
+      stroke: colour('--quiet'),
+      grid: { stroke: colour('--edge'), width: 1 },
+      ticks: { show: false },
+    };
+    return new uPlot(
+      {
+        width: parent.clientWidth,
+        height: HEIGHT,
+        padding: [8, 0, 0, 0],
+        scales: { x: { auto: false }, y: scale },
+        axes: [
+          {
+            ...axis,
+            size: 24,
+            space: 110,
+            incrs: [1, 5, 10, 30, 60],
+            values: (_, seconds) => seconds.map(clockOf),
+          },
+          {
+            ...axis,
+            size: gutter(),
+            ...(splits === undefined ? {} : { splits: () => splits, filter: (_, values) => values }),
+            values: (_, values) => values.map((value) => (value === null ? '' : text(value))),
+          },
+        ],
+        series: [
+          { label: title, value: (_, second) => (second === null ? 'now' : clockOf(second)) },
+          ...lines.map((label, line) => ({
+            label,
+            stroke: colour(line === 0 ? '--first' : '--second'),
+            width: 1.75,
+            value: (chart: uPlot, value: number | null, series: number, step: number | null) =>
+              shownValue(step === null ? latest(chart.data[series] ?? []) : value, text),
+          })),
+        ],
+        cursor: {
+          y: false,
+          sync: { key: CURSOR },
+          drag: { setScale: false },
+          bind: { dblclick: () => () => this.#show(null) },
+        },
+        hooks: { setSelect: [(chart) => this.#selected(chart)], draw: [(chart) => this.#drawChanges(chart)] },
+      },
+      [[], [], []],
+      parent,
+    );
+  }
+
+  #selected(chart: uPlot): void {
+    const { left, width } = chart.select;
+    if (width === 0) return;
+    const [from, to] = [left, left + width].map(
+      (place) => 1_000 * chart.posToVal(place, 'x') - performance.timeOrigin,
+    );
+    for (const each of this.#all) each.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+    if (from !== undefined && to !== undefined) this.#show({ from, to });
+  }
+
+  #show(zoom: Span | null): null {
+    this.#zoom = zoom;
+    this.#changed();
+    return null;
+  }
+
+  /** Draws a dashed vertical line at each change of leader. */
+  #drawChanges(chart: uPlot): void {
+    const { ctx, bbox, scales } = chart;
+    ctx.save();
+    ctx.strokeStyle = colour('--quiet')();
+    ctx.setLineDash([4, 4]);
+    ctx.beginPath();
+    for (const second of this.#changes.map(secondsOf)) {
+      if (second <= (scales['x']?.min ?? 0) || second >= (scales['x']?.max ?? 0)) continue;
+      const place = chart.valToPos(second, 'x', true);
+      ctx.moveTo(place, bbox.top);
+      ctx.lineTo(place, bbox.top + bbox.height);
+    }
+    ctx.stroke();
+    ctx.restore();
+  }
+}
+
+/** Converts a `performance.now()` time to seconds since 1970, the unit of the time axis. */
+function secondsOf(at: number): number {
+  return (performance.timeOrigin + at) / 1_000;
+}
+
+function clockOf(second: number): string {
+  return new Date(1_000 * second).toLocaleTimeString();
+}
+
+/** Returns a function that reads a CSS colour variable on each use, since it changes between light and dark mode. */
+function colour(name: string): () => string {
+  return () => getComputedStyle(document.documentElement).getPropertyValue(name);
+}
+
+/** Returns the width of the margin left of the time axis in pixels, from the CSS variable `--gutter`. */
+function gutter(): number {
+  const root = getComputedStyle(document.documentElement);
+  return Number.parseFloat(root.getPropertyValue('--gutter')) * Number.parseFloat(root.fontSize);
+}
+
+function latest(values: ArrayLike<number | null | undefined>): number | null {
+  const last = Array.from(values)
+    .slice(-NOW_STEPS)
+    .filter((value) => typeof value === 'number');
+  return last.length === 0 ? null : last.reduce((sum, each) => sum + each, 0) / last.length;
+}
+
+function shownValue(value: number | null | undefined, text: (value: number) => string): string {
+  return typeof value === 'number' ? text(value) : '–';
+}

@@ -1,0 +1,95 @@
+/** Requests keys, reads the answer and displays it. Nothing here can write. */
+import { fieldsOf, listOf, numberOf, textOf } from '../data/json.ts';
+import { el, type Tree } from './tree.ts';
+import { bytes, count } from '../data/format.ts';
+
+const KEYS_SHOWN = 50;
+const VALUE_CHARACTERS_SHOWN = 4_000;
+
+export interface KeyPage {
+  readonly keys: readonly KeyEntry[];
+  readonly hasMore: boolean;
+}
+
+export interface KeyEntry {
+  readonly name: string;
+  /** The key percent-encoded, for the `prefix=` parameter of a URL. */
+  readonly escaped: string;
+  readonly modRevision: number;
+  readonly version: number;
+}
+
+/** Returns the URL path that lists keys. It uses a `local` read, which is cheap and needs no majority. */
+export function keysPath(prefix: string): string {
+  return `v1/kv/?level=local&keysOnly&limit=${KEYS_SHOWN}&prefix=${encodeURIComponent(prefix)}`;
+}
+
+/**
+ * Returns the URL path that reads a key, as the first key with this prefix. The key is passed in the query, because
+ * browsers normalize keys such as `a/../b` in the path of a URL.
+ */
+export function valuePath(escaped: string): string {
+  return `v1/kv/?level=local&limit=1&prefix=${escaped}`;
+}
+
+export function readKeys(json: unknown): KeyPage {
+  const said = fieldsOf(json);
+  return { keys: listOf(said['records']).map(readKey), hasMore: said['more'] === true };
+}
+
+function readKey(json: unknown): KeyEntry {
+  const said = fieldsOf(json);
+  const { text, escaped } = readBytes(said['key']);
+  return {
+    name: text,
+    escaped,
+    modRevision: numberOf(said['modRevision']) ?? 0,
+    version: numberOf(said['version']) ?? 0,
+  };
+}
+
+/** Reads a key or value from JSON. `text` is the string itself, or hex digits if the bytes are not UTF-8. */
+function readBytes(json: unknown): {
+  readonly text: string;
+  readonly escaped: string;
+  readonly isText: boolean;
+} {
+  if (typeof json === 'string') return { text: json, escaped: encodeURIComponent(json), isText: true };
+  const raw = atob(textOf(fieldsOf(json)['b64']));
+  const codes = Array.from(raw, (each) => each.charCodeAt(0).toString(16).padStart(2, '0'));
+  return { text: codes.join(' '), escaped: codes.map((code) => `%${code}`).join(''), isText: false };
+}
+
+export function keysView({ keys, hasMore }: KeyPage, node: string): readonly Tree[] {
+  if (keys.length === 0) return [el('p', {}, `${node} has no such key.`)];
+  return [
+    el(
+      'ul',
+      {},
+      ...keys.map(({ name, escaped, modRevision }) =>
+        el(
+          'li',
+          {},
+          el('button', { type: 'button', 'data-key': escaped }, name === '' ? '(empty)' : name),
+          el('small', {}, ` revision ${count(modRevision)}`),
+        ),
+      ),
+    ),
+    ...(hasMore
+      ? [el('p', {}, `There are more than ${KEYS_SHOWN} keys: type more characters to find the others.`)]
+      : []),
+  ];
+}
+
+/** `escaped` names the key that was asked for. If that key is gone, the answer has the next one with this prefix. */
+export function valueView(json: unknown, node: string, escaped: string): readonly Tree[] {
+  const [record] = listOf(fieldsOf(json)['records']);
+  if (record === undefined || readKey(record).escaped !== escaped)
+    return [el('p', {}, 'The key does not exist any more.')];
+  const { name, modRevision, version } = readKey(record);
+  const { text, isText } = readBytes(fieldsOf(record)['value']);
+  const shown = text.slice(0, VALUE_CHARACTERS_SHOWN);
+  const cut = shown.length < text.length ? `, of which the beginning (${bytes(text.length)} in all)` : '';
+  const facts = `As ${node} has it: revision ${count(modRevision)}, version ${count(version)}${isText ? '' : ', bytes'}${cut}`;
+  return [el('h3', {}, name), el('pre', { tabindex: '0' }, shown), el('p', {}, facts)];
+}

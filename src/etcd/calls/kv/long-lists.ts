@@ -1,0 +1,43 @@
+/** Works through long lists in steps, so that the node can do other work in between. */
+import type { Call } from '../../contract/call.ts';
+
+const STEP_ITEMS = 1_024;
+
+/** Like `flatMap`, for a function that converts one slice of the list at a time. */
+export async function inSlices<Item, Result>(
+  items: readonly Item[],
+  convert: (slice: readonly Item[]) => readonly Result[],
+  { link }: Pick<Call, 'link'>,
+): Promise<readonly Result[]> {
+  if (items.length <= STEP_ITEMS) return convert(items);
+  const results: Result[] = [];
+  for (let start = 0; start < items.length; start += STEP_ITEMS) {
+    await link.turn();
+    results.push(...convert(items.slice(start, start + STEP_ITEMS)));
+  }
+  return results;
+}
+
+/** Like `toSorted`: a merge sort, in which equal items keep their order. */
+export async function sortedInSteps<Item extends object>(
+  items: readonly Item[],
+  compare: (one: Item, other: Item) => number,
+  call: Pick<Call, 'link'>,
+): Promise<readonly Item[]> {
+  await call.link.turn();
+  if (items.length <= STEP_ITEMS) return items.toSorted(compare);
+  const middle = items.length >>> 1;
+  const left = await sortedInSteps(items.slice(0, middle), compare, call);
+  const right = await sortedInSteps(items.slice(middle), compare, call);
+  const merged: Item[] = [];
+  for (let [atLeft, atRight] = [0, 0]; ; ) {
+    const [one, other] = [left[atLeft], right[atRight]];
+    if (one === undefined || other === undefined)
+      return merged.concat(left.slice(atLeft), right.slice(atRight));
+    const isLeft = compare(one, other) <= 0;
+    merged.push(isLeft ? one : other);
+    if (isLeft) atLeft += 1;
+    else atRight += 1;
+    if (merged.length % STEP_ITEMS === 0) await call.link.turn();
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * Reads at one revision. Quorate answers a range in pages, and etcd at once. So the pages after the first are read at
+ * the revision of the first.
+ */
+import type {
+  AnyQueryResult,
+  Bytes,
+  KeyRange,
+  KvRecord,
+  Read,
+  RevisionFilter,
+} from '../../../kv/contract/operation.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { fromFailure } from '../../../wire/failures.ts';
+import type { Call } from '../../contract/call.ts';
+import { EtcdError, GRPC } from '../../contract/status.ts';
+import { RECORD_BYTES } from './ranges.ts';
+
+const PRESENT = 0;
+const ONE_PAGE = 0;
+/** The most memory for the records of one range: some 400,000 small ones. */
+const RANGE_BYTES_MAX = 128 * 1024 * 1024;
+
+export interface Wanted {
+  /** At most this many records. */
+  readonly most: number;
+  readonly reverse: boolean;
+  readonly keysOnly: boolean;
+  readonly filter: RevisionFilter | undefined;
+}
+
+interface Page {
+  readonly records: readonly KvRecord[];
+  readonly count: number;
+  readonly rest: KeyRange | null;
+}
+
+export class Snapshot {
+  readonly #call: Call;
+  readonly #isSerializable: boolean;
+  #at: number;
+  /** Reports the size of the records so far. */
+  #held: ((bytes: number) => void) | null = null;
+  /** Of the newest answer. */
+  revision: number;
+  term = 0;
+
+  /** `at`: 0 for the revision of the first answer. `minRevision`: the state is known to have it. */
+  constructor(
+    call: Call,
+    { at, isSerializable, minRevision = 0 }: { at: number; isSerializable: boolean; minRevision?: number },
+  ) {
+    this.#call = call;
+    this.#isSerializable = isSerializable;
+    this.#at = Math.max(PRESENT, at);
+    this.revision = minRevision;
+  }
+
+  async get(key: Bytes): Promise<KvRecord | null> {
+    const result = await this.#read({ type: 'get', keys: [key] });
+    const got = result.type === 'past' ? result.result : result;
+    if (got.type === 'get') return got.records[0] ?? null;
+    throw new QuorateError('INTERNAL', `a get was answered with ${got.type}`);
+  }
+
+  /** Throws if the revision cannot be read. */
+  async check(): Promise<void> {
+    await this.#read({ type: 'get', keys: [] });
+  }
+
+  async count(range: KeyRange): Promise<number> {
+    let count = 0;
+    let left: KeyRange | null = range;
+    while (left !== null) {
+      const page = await this.#page(left, { reverse: false, keysOnly: true, filter: undefined }, 'count');
+      count += page.count;
+      left = page.rest;
+    }
+    return count;
+  }
+
+  async scan(range: KeyRange, wanted: Wanted): Promise<readonly KvRecord[]> {
+    const records: KvRecord[] = [];
+    let bytes = 0;
+    for await (const page of this.pages(range, wanted)) {
+      if (records.length > 0) this.#gathered(bytes);
+      for (const record of page) {
+        records.push(record);
+        bytes += RECORD_BYTES + record.key.length + record.value.length;
+      }
+    }
+    return records;
+  }
+
+  async *pages(range: KeyRange, { most, ...wanted }: Wanted): AsyncGenerator<readonly KvRecord[]> {
+    let count = 0;
+    let left: KeyRange | null = range;
+    while (left !== null && count < most) {
+      const limit = Number.isFinite(most) ? most - count : ONE_PAGE;
+      const page = await this.#page(left, wanted, limit);
+      yield page.records;
+      count += page.records.length;
+      left = page.rest;
+    }
+  }
+
+  /** A response has all pages at once. Until it is complete, they count in the client's memory. */
+  #gathered(bytes: number): void {
+    const { link, signal } = this.#call;
+    if (signal.aborted) throw new EtcdError(GRPC.CANCELLED, 'the client no longer waits');
+    if (bytes > RANGE_BYTES_MAX) {
+      const message =
+        'etcdserver: the records of the range take more than 128 MiB; read it in pages, with a limit';
+      throw new EtcdError(GRPC.OUT_OF_RANGE, message);
+    }
+    if (this.#held === null) {
+      const held = link.socket.request();
+      signal.addEventListener('abort', () => held(0), { once: true });
+      this.#held = held;
+    }
+    this.#held(bytes);
+  }
+
+  async #page(
+    range: KeyRange,
+    { reverse, keysOnly, filter }: Omit<Wanted, 'most'>,
+    limit: number | 'count',
+  ): Promise<Page> {
+    const countOnly = limit === 'count';
+    const result = await this.#read(
+      { type: 'scan', range, limit: countOnly ? ONE_PAGE : limit, reverse, keysOnly, countOnly },
+      filter,
+    );
+    const scan = result.type === 'past' ? result.result : result;
+    if (scan.type !== 'scan') throw new QuorateError('INTERNAL', `a scan was answered with ${scan.type}`);
+    const last =
+      result.type === 'past' ? result.resume : scan.more && !countOnly ? scan.records.at(-1)?.key : null;
+    const rest = last === null || last === undefined ? null : behind(range, last, reverse);
+    return { records: scan.records, count: scan.count, rest };
+  }
+
+  async #read(read: Exclude<Read, { type: 'past' }>, filter?: RevisionFilter): Promise<AnyQueryResult> {
+    const isPlain = this.#at === PRESENT && filter === undefined;
+    const { result, revision, term } = await this.#call.link.read({
+      type: 'read',
+      timeoutMs: this.#call.timeoutMs,
+      // After the first answer the state has the revision, so any node may go on.
+      level: this.#isSerializable || this.revision > 0 ? 'local' : 'linearizable',
+      minRevision: this.revision,
+      query: isPlain ? read : { type: 'past', revision: this.#at, read, filter },
+    });
+    if (result.type === 'failure') throw fromFailure(result.failure);
+    if (this.#at === PRESENT) this.#at = revision;
+    this.revision = revision;
+    this.term = term;
+    return result;
+  }
+}
+
+/** The part of the range after the key; in reverse order, before it. */
+function behind({ start, end }: KeyRange, last: Bytes, reverse: boolean): KeyRange {
+  return reverse ? { start, end: last } : { start: Buffer.concat([last, Buffer.of(0)]), end };
+}

@@ -1,0 +1,30 @@
+/** Checks a transaction as etcd does, with the same errors in the same order. The node checks which keys it writes. */
+import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
+import { type EtcdError, etcdError } from '../../contract/status.ts';
+import { checkPut } from './kv.ts';
+
+/** The most operations in one list. A nested transaction may use only what its parent has left. */
+const OPERATIONS_MAX = 128;
+
+/** Returns why etcd refuses the transaction, or null. */
+export function txnFlaw(
+  { compare, success, failure }: TxnRequest,
+  room: number = OPERATIONS_MAX,
+): EtcdError | null {
+  const left = room - Math.max(compare.length, success.length, failure.length);
+  if (left < 0) return etcdError('tooManyOps');
+  if (compare.some(({ key }) => key.length === 0)) return etcdError('emptyKey');
+  for (const op of [...success, ...failure]) {
+    const flaw = opFlaw(op, left);
+    if (flaw !== null) return flaw;
+  }
+  return null;
+}
+
+function opFlaw(op: RequestOp, room: number): EtcdError | null {
+  if (op.request_txn !== undefined) return txnFlaw(op.request_txn, room);
+  if (op.request_put !== undefined) return checkPut(op.request_put);
+  const range = op.request_range ?? op.request_delete_range;
+  if (range === undefined) return etcdError('keyNotFound');
+  return range.key.length === 0 ? etcdError('emptyKey') : null;
+}

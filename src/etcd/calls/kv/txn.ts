@@ -1,0 +1,269 @@
+/**
+ * `KV.Txn`. Each operation of etcd is one step of a transaction of Quorate.
+ *
+ * The log is no place for large answers. So a range of keys is only counted there, and its records are read afterwards,
+ * at the revision of the transaction. If a later operation of the transaction has written into the range, that is undone
+ * in the answer, with the records that the operation has replaced.
+ */
+import type {
+  Compare,
+  KeyRange,
+  KvRecord,
+  Operand,
+  StepResult,
+  TxnOperation,
+  TxnReply,
+  TxnStep,
+} from '../../../kv/contract/operation.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { fromFailure } from '../../../wire/failures.ts';
+import { isReadOnly } from '../../../wire/operations/txn-check.ts';
+import type { Draft } from '../../protobuf/message.ts';
+import type * as schema from '../../schema/kv.ts';
+import { etcdError } from '../../contract/status.ts';
+import { type Call, headerOf } from '../../contract/call.ts';
+import { execute, keyValues, putOperation } from './kv.ts';
+import { inSlices, sortedInSteps } from './long-lists.ts';
+import { rangeIn, select } from './range.ts';
+import { keyValue, overlap, rangeOf, rangeOrNothing } from './ranges.ts';
+import { Snapshot } from './snapshot.ts';
+import { txnFlaw } from './txn-check.ts';
+import { hasType } from './has-type.ts';
+
+export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft<schema.TxnResponse>> {
+  const flaw = txnFlaw(request);
+  if (flaw !== null) throw flaw;
+  const operation = operationOf(request, []);
+  const { reply, term } = await run(operation, isSerializable(request), call);
+  const history = new History(reply);
+  const answer = answerTo(request, reply, history);
+  try {
+    return { ...(await answer(call)), header: headerOf(call, { revision: reply.revision, term }) };
+  } catch (error) {
+    // Reading its ranges has failed, but its writes have taken effect. This error keeps clients from repeating them.
+    throw history.hasChanges ? etcdError('timeoutByLeader') : error;
+  }
+}
+
+/** As in etcd, the node may answer from its own state if every operation allows it. */
+function isSerializable({ success, failure }: schema.TxnRequest): boolean {
+  return [...success, ...failure].every((op) => op.request_range?.serializable === true);
+}
+
+async function run(
+  operation: TxnOperation,
+  isLocal: boolean,
+  call: Call,
+): Promise<{ readonly reply: TxnReply; readonly term: number }> {
+  if (!isReadOnly(operation)) {
+    const reply = await execute('txn', operation, call);
+    return { reply, term: reply.term };
+  }
+  const { link, timeoutMs } = call;
+  const { result, term } = await link.read({
+    type: 'read',
+    timeoutMs,
+    level: isLocal ? 'local' : 'linearizable',
+    minRevision: 0,
+    query: operation,
+  });
+  if (result.type === 'failure') throw fromFailure(result.failure);
+  if (result.type === 'txn') return { reply: result, term };
+  throw new QuorateError('INTERNAL', `a transaction was answered with ${result.type}`);
+}
+
+/** `read`: the ranges that earlier operations read. Those of this transaction are added. */
+function operationOf({ compare, success, failure }: schema.TxnRequest, read: KeyRange[]): TxnOperation {
+  const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => stepOf(op, read));
+  return {
+    type: 'txn',
+    when: compare.map(comparisonOf),
+    do: stepsOf(success),
+    otherwise: stepsOf(failure),
+  };
+}
+
+const OPERATORS = { EQUAL: '=', NOT_EQUAL: '!=', LESS: '<', GREATER: '>' } as const;
+
+function comparisonOf(compare: schema.Compare): Compare {
+  return {
+    target: rangeOrNothing(compare.key, compare.range_end),
+    operator: OPERATORS[compare.result],
+    operand: operandOf(compare),
+  };
+}
+
+function operandOf(compare: schema.Compare): Operand {
+  switch (compare.target) {
+    case 'VERSION':
+      return { type: 'version', number: compare.version ?? 0 };
+    case 'CREATE':
+      return { type: 'createRevision', number: compare.create_revision ?? 0 };
+    case 'MOD':
+      return { type: 'modRevision', number: compare.mod_revision ?? 0 };
+    case 'VALUE':
+      return { type: 'value', value: compare.value ?? new Uint8Array(0) };
+    case 'LEASE':
+      return { type: 'lease', lease: compare.lease ?? 0n };
+  }
+}
+
+function stepOf(op: schema.RequestOp, read: KeyRange[]): TxnStep {
+  if (op.request_range !== undefined) return rangeStep(op.request_range, read);
+  if (op.request_txn !== undefined) return operationOf(op.request_txn, read);
+  const write = writeOf(op);
+  const target = write.type === 'put' ? { start: write.key, end: null } : write.target;
+  return read.some((range) => overlap(range, target)) ? { ...write, returnPrevious: true } : write;
+}
+
+function writeOf({
+  request_put: put,
+  request_delete_range: deletion,
+}: schema.RequestOp): Extract<TxnStep, { type: 'put' | 'delete' }> {
+  if (put !== undefined) return putOperation(put);
+  if (deletion === undefined) throw etcdError('keyNotFound');
+  const { key, range_end: end, prev_kv: returnPrevious } = deletion;
+  return { type: 'delete', target: rangeOrNothing(key, end), conditions: [], returnPrevious };
+}
+
+/** Also lets the node check the right to read the range, and that the revision can be read. */
+function rangeStep({ key, range_end: end, revision }: schema.RangeRequest, read: KeyRange[]): TxnStep {
+  const range = rangeOrNothing(key, end);
+  if (range.end !== null && revision <= 0) read.push(range);
+  const step =
+    range.end === null
+      ? ({ type: 'get', keys: [key] } as const)
+      : ({ type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: true } as const);
+  return revision > 0 ? { type: 'past', revision, read: step } : step;
+}
+
+interface Write {
+  readonly target: KeyRange;
+  /** The records that it replaced or deleted. */
+  readonly previous: readonly KvRecord[];
+}
+
+/** What the executed steps have written, in their order. */
+class History {
+  readonly writes: Write[] = [];
+  readonly revision: number;
+  readonly hasChanges: boolean;
+  /** After the last write so far. */
+  #reached: number;
+
+  constructor(reply: TxnReply) {
+    this.revision = reply.revision;
+    this.hasChanges = hasChanged(reply);
+    this.#reached = this.hasChanges ? reply.revision - 1 : reply.revision;
+  }
+
+  get reached(): number {
+    return this.#reached;
+  }
+
+  add(write: Write, revision: number): void {
+    this.writes.push(write);
+    this.#reached = revision;
+  }
+}
+
+function hasChanged(result: StepResult): boolean {
+  if (result.type === 'txn') return result.results.some(hasChanged);
+  return result.type === 'put' || (result.type === 'delete' && result.deleted > 0);
+}
+
+/** Makes a response once all writes of the transaction are known. */
+type Answer<T> = (call: Call) => Promise<Draft<T>>;
+
+function answerTo(
+  { success, failure }: schema.TxnRequest,
+  { succeeded, results }: TxnReply,
+  history: History,
+): Answer<schema.TxnResponse> {
+  const answers = (succeeded ? success : failure).map((op, at) => answerToOp(op, results[at], history));
+  return async (call) => ({
+    succeeded,
+    responses: await Promise.all(answers.map(async (answer) => await answer(call))),
+  });
+}
+
+function answerToOp(
+  op: schema.RequestOp,
+  result: StepResult | undefined,
+  history: History,
+): Answer<schema.ResponseOp> {
+  if (op.request_range !== undefined) return answerToRange(op.request_range, result, history);
+  if (op.request_put !== undefined) {
+    const { previous, revision } = resultOf(result, 'put');
+    const target = { start: op.request_put.key, end: null };
+    history.add({ target, previous: previous === null ? [] : [previous] }, revision);
+    const prev = op.request_put.prev_kv && previous !== null ? { prev_kv: keyValue(previous) } : {};
+    return async () => ({ response_put: { header: { revision }, ...prev } });
+  }
+  if (op.request_delete_range !== undefined) {
+    const { key, range_end: end, prev_kv: wantsPrevious } = op.request_delete_range;
+    const { deleted, previous, revision } = resultOf(result, 'delete');
+    history.add({ target: rangeOrNothing(key, end), previous }, revision);
+    return async (call) => {
+      const prev = wantsPrevious ? await keyValues(previous, call) : [];
+      return { response_delete_range: { header: { revision }, deleted, prev_kvs: prev } };
+    };
+  }
+  if (op.request_txn === undefined) throw etcdError('keyNotFound');
+  const answer = answerTo(op.request_txn, resultOf(result, 'txn'), history);
+  return async (call) => ({ response_txn: { ...(await answer(call)), header: {} } });
+}
+
+function answerToRange(
+  request: schema.RangeRequest,
+  result: StepResult | undefined,
+  history: History,
+): Answer<schema.ResponseOp> {
+  const header = { revision: history.reached };
+  const read = result?.type === 'past' ? result.result : result;
+  if (read?.type === 'get') {
+    const records = read.records.filter((record) => record !== null);
+    return async (call) => ({ response_range: { header, ...(await select(records, request, call)) } });
+  }
+  const writesBefore = history.writes.length;
+  return async (call) => {
+    const later = history.writes.slice(writesBefore);
+    return { response_range: { header, ...(await rangeBefore(later, request, history, call)) } };
+  };
+}
+
+async function rangeBefore(
+  later: readonly Write[],
+  request: schema.RangeRequest,
+  { revision }: History,
+  call: Call,
+): Promise<Draft<schema.RangeResponse>> {
+  const at = request.revision > 0 ? request.revision : revision;
+  const snapshot = new Snapshot(call, { at, isSerializable: true, minRevision: revision });
+  const range = rangeOf(request.key, request.range_end);
+  const undone =
+    range === null || at !== revision ? [] : later.filter(({ target }) => overlap(target, range));
+  if (range === null || undone.length === 0) return await rangeIn(snapshot, request, call);
+  const all = { most: Infinity, reverse: false, keysOnly: false, filter: undefined };
+  const isKept = ({ key }: KvRecord): boolean =>
+    !undone.some(({ target }) => overlap(target, { start: key, end: null }));
+  const kept = await inSlices(await snapshot.scan(range, all), (slice) => slice.filter(isKept), call);
+  const replaced = undone
+    .flatMap(({ previous }) => previous)
+    .filter(({ key }) => overlap(range, { start: key, end: null }));
+  const records = await sortedInSteps(
+    [...kept, ...replaced],
+    (one, other) => Buffer.compare(one.key, other.key),
+    call,
+  );
+  const isReversed = request.sort_target === 'KEY' && request.sort_order === 'DESCEND';
+  return await select(isReversed ? records.toReversed() : records, request, call);
+}
+
+function resultOf<Type extends StepResult['type']>(
+  result: StepResult | undefined,
+  type: Type,
+): Extract<StepResult, { type: Type }> {
+  if (result !== undefined && hasType(result, type)) return result;
+  throw new QuorateError('INTERNAL', `a step of a transaction was answered with ${result?.type}`);
+}

@@ -1,0 +1,34 @@
+/**
+ * Reading a log returns the entries that were written. This matters because a leader sends what it reads to followers
+ * that are behind. Only index and term are compared, which is enough because of Log Matching.
+ *
+ *   n1 has 1@1 2@1 3@1 on its disk, truncates from 3, appends 3@2
+ *   n1 reads from 2: 2@1 3@2                         allowed
+ *   n1 reads from 2: 2@1 3@1                         <- broken: that entry was removed
+ */
+import { type Law, LawBroken, type Observation } from '../model/law.ts';
+import type { ShadowLogs } from '../model/shadow-logs.ts';
+
+export const READS_AS_WRITTEN = 'a log reads back as it was written';
+
+export class ReadsAsWritten implements Law {
+  readonly name = READS_AS_WRITTEN;
+  readonly hears = ['read'] as const;
+  readonly #shadows: ShadowLogs;
+
+  constructor(shadows: ShadowLogs) {
+    this.#shadows = shadows;
+  }
+
+  observe(observation: Observation, nowMs: number): void {
+    if (observation.type !== 'read') return;
+    const { node, from, entries } = observation;
+    const { log } = this.#shadows.of(node).disk;
+    for (const [place, { index, term }] of entries.entries()) {
+      const written = log.termAt(from + place);
+      if (index === from + place && term === written) continue;
+      const wanted = `${from + place}@${written ?? 'nothing'}`;
+      throw new LawBroken(this.name, node, nowMs, `it reads ${index}@${term}, where ${wanted} was written`);
+    }
+  }
+}

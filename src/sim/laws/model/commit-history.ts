@@ -1,0 +1,103 @@
+/**
+ * The history of committed entries, built from what nodes claim: the commit index of an append, a write or a status, or
+ * an applied entry. The first claim for an index decides which entry it has (as in TigerBeetle's state_checker).
+ * Whether the claim was right is checked by the laws.
+ *
+ *   n1 leads term 3 with log 1@1 2@3 3@3 and sends commit 2      ->  history 1@1 2@3, committed in term 3
+ */
+import type { LogIndex, MemberId, Term } from '../../../raft/index.ts';
+import type { Observation } from './law.ts';
+import type { NodeShadow, ShadowLogs } from './shadow-logs.ts';
+
+export class CommitHistory {
+  readonly #shadows: ShadowLogs;
+  readonly #terms: Term[] = [];
+  /** For each term, the highest index that a node in that term was the first to report as committed. */
+  readonly #highest = new Map<Term, LogIndex>();
+  #claimant: MemberId | null = null;
+  #committedIn: Term | null = null;
+
+  constructor(shadows: ShadowLogs) {
+    this.#shadows = shadows;
+  }
+
+  get lastIndex(): LogIndex {
+    return this.#terms.length;
+  }
+
+  /** The node that was the first to report the last entry as committed. */
+  get claimant(): MemberId | null {
+    return this.#claimant;
+  }
+
+  /**
+   * The term of the leader that first reported `lastIndex` as its commit index. null if that term is unknown, for
+   * example because a node applied the entry before any leader reported it.
+   */
+  get committedIn(): Term | null {
+    return this.#committedIn;
+  }
+
+  termAt(index: LogIndex): Term | undefined {
+    return this.#terms[index - 1];
+  }
+
+  /** The highest index that was committed in a term below `term`. */
+  highestBefore(term: Term): LogIndex {
+    let highest = 0;
+    for (const [committedIn, index] of this.#highest) {
+      if (committedIn < term && index > highest) highest = index;
+    }
+    return highest;
+  }
+
+  observe(observation: Observation): void {
+    const { node } = observation;
+    switch (observation.type) {
+      case 'sent':
+        if (observation.message.type === 'append') this.#claim(node, observation.message.commit);
+        return;
+      case 'persist':
+        return this.#claim(node, observation.write.commitHint);
+      case 'turned':
+        return this.#claim(node, observation.status.committed);
+      case 'applied':
+        return this.#apply(node, observation.entry.index, observation.entry.term);
+      case 'opened':
+      case 'founded':
+      case 'answered':
+      case 'read':
+      case 'started':
+      case 'restored':
+      case 'durable':
+      case 'ended':
+        return;
+    }
+  }
+
+  /** Extends the history up to a node's reported commit index, but only as far as that node's log is known so far. */
+  #claim(node: MemberId, committed: LogIndex): void {
+    if (committed <= this.lastIndex) return;
+    const shadow = this.#shadows.of(node);
+    this.#committedIn = null;
+    while (this.lastIndex < committed) {
+      const term = shadow.termAt(this.lastIndex + 1);
+      if (term === undefined) return;
+      this.#push(node, shadow, term);
+    }
+    if (shadow.leads) this.#committedIn = shadow.ledTerm;
+  }
+
+  #apply(node: MemberId, index: LogIndex, term: Term): void {
+    this.#claim(node, index - 1);
+    if (index !== this.lastIndex + 1) return;
+    this.#push(node, this.#shadows.of(node), term);
+    this.#committedIn = null;
+  }
+
+  #push(node: MemberId, shadow: NodeShadow, term: Term): void {
+    this.#terms.push(term);
+    this.#highest.set(shadow.written.term, this.lastIndex);
+    this.#claimant = node;
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * A learner becomes a voter only after it has caught up: it has stored everything that the leader knew to be committed
+ * two seconds earlier (dissertation §4.2.1). The leader checks its learners every half second, against the commit index
+ * of its previous check. The law allows two seconds, because the leader's clock may be slow.
+ *
+ * Data is safe without this rule. But a majority that needs the new voter could not commit anything until it has
+ * received the rest of the log, so the cluster would stop for that time.
+ *
+ *   n1 leads, committed is 9 for two seconds; n4 is a learner and has stored 9   n1 makes n4 a voter   allowed
+ *   the same, and n4 has stored 4                                             n1 makes n4 a voter   <- broken
+ */
+import type { LogIndex, MemberId, RaftStatus, Write } from '../../../raft/index.ts';
+import { type Law, LawBroken, type Observation } from '../model/law.ts';
+import { PerNode } from '../model/per-node.ts';
+import type { ShadowLogs } from '../model/shadow-logs.ts';
+
+const LAG_MS = 2_000;
+const SAMPLE_MS = 100;
+/**
+ * The most that `awakeMs` advances between two runs of a node's event loop. A longer gap means that the process was
+ * paused. A paused leader cannot check its learners, so the pause must not count towards `LAG_MS`.
+ */
+const GAP_MS = 100;
+
+interface Sample {
+  /** When the sample was taken, on the leader's `awakeMs` clock, which leaves out pauses of the process. */
+  readonly atMs: number;
+  readonly committed: LogIndex;
+}
+
+class Known {
+  status: RaftStatus | null = null;
+  turnedAtMs = 0;
+  awakeMs = 0;
+  /** Samples of the leader's commit index, oldest first. Only one sample older than `LAG_MS` is kept. */
+  readonly samples: Sample[] = [];
+  /** The highest index that was ever on this node's disk. Later data loss is ignored: the leader cannot know of it. */
+  stored: LogIndex = 0;
+}
+
+export class CaughtUpVoters implements Law {
+  readonly name = 'a new voter has caught up';
+  readonly hears = ['started', 'durable', 'turned', 'persist'] as const;
+  readonly #shadows: ShadowLogs;
+  readonly #known = new PerNode(() => new Known());
+
+  constructor(shadows: ShadowLogs) {
+    this.#shadows = shadows;
+  }
+
+  observe(observation: Observation, nowMs: number): void {
+    const { node } = observation;
+    const known = this.#known.of(node);
+    if (observation.type === 'turned') this.#turned(known, observation.status, nowMs);
+    else if (observation.type === 'persist') this.#judge(node, observation.write, nowMs);
+    else known.stored = Math.max(known.stored, this.#shadows.of(node).disk.log.lastIndex);
+  }
+
+  #turned(known: Known, status: RaftStatus, nowMs: number): void {
+    const { samples } = known;
+    known.awakeMs += Math.min(nowMs - known.turnedAtMs, GAP_MS);
+    known.turnedAtMs = nowMs;
+    known.status = status;
+    if (status.role !== 'leader') samples.length = 0;
+    else if ((samples.at(-1)?.atMs ?? -Infinity) + SAMPLE_MS <= known.awakeMs)
+      samples.push({ atMs: known.awakeMs, committed: status.committed });
+    while ((samples[1]?.atMs ?? Infinity) <= known.awakeMs - LAG_MS) samples.shift();
+  }
+
+  #judge(leader: MemberId, { append }: Write, nowMs: number): void {
+    const { status, samples, awakeMs } = this.#known.of(leader);
+    const [before] = samples;
+    if (status === null || before === undefined || before.atMs > awakeMs - LAG_MS) return;
+    for (const entry of append) {
+      if (entry.kind !== 'membership' || entry.term !== status.term) continue;
+      const { voters } = entry.membership;
+      const early = status.membership.learners.find(
+        (id) => voters.includes(id) && this.#known.of(id).stored < before.committed,
+      );
+      if (early === undefined) continue;
+      throw new LawBroken(
+        this.name,
+        leader,
+        nowMs,
+        `it makes ${early} a voter, which has stored ${this.#known.of(early).stored} entries; ` +
+          `${before.committed} were committed two seconds before`,
+      );
+    }
+  }
+}

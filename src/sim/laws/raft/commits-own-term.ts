@@ -1,0 +1,39 @@
+/**
+ * A leader commits by counting only entries of its own term. Earlier entries are committed together with them (Raft
+ * §5.4.2).
+ *
+ * To lose an entry in this way, figure 8 of the paper needs five nodes, four elections and a rare order of events. This
+ * law already sees the first step: a commit index that ends at an entry of an earlier term, although no earlier leader
+ * has reported it.
+ *
+ *   n1 leads term 4, its log is 1@1 2@2 3@4, all on three of five disks
+ *   n1 reports 3 as committed   allowed, and 2@2 with it
+ *   n1 reports 2 as committed   <- broken: a node with 2@3 can still win an election and overwrite it
+ */
+import { type Law, LawBroken, type Observation } from '../model/law.ts';
+import type { CommitHistory } from '../model/commit-history.ts';
+
+export class CommitsOwnTerm implements Law {
+  readonly name = 'only current-term entries commit by count';
+  readonly hears = ['sent', 'persist', 'turned'] as const;
+  readonly #history: CommitHistory;
+  #judged = 0;
+
+  constructor(history: CommitHistory) {
+    this.#history = history;
+  }
+
+  observe(_observation: Observation, nowMs: number): void {
+    const { lastIndex, committedIn, claimant } = this.#history;
+    if (lastIndex === this.#judged) return;
+    this.#judged = lastIndex;
+    const term = this.#history.termAt(lastIndex);
+    if (committedIn === null || committedIn === term) return;
+    throw new LawBroken(
+      this.name,
+      claimant,
+      nowMs,
+      `it leads term ${committedIn} and calls ${lastIndex}@${term} committed, which no leader of term ${term} ever did`,
+    );
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * A node votes only for a candidate whose log is at least as up to date as its own: a later last term, or the same one
+ * and at least the same length (Raft §5.4.1). Leader Completeness depends on this. The law checks the vote itself, not
+ * its consequences.
+ *
+ * The candidate's log is the one in its request. The voter's log is taken to be all entries written before its vote,
+ * except those that the write with the vote truncates. The voter certainly had these entries when it voted.
+ *
+ *   n1 asks for votes in term 3, its log ends at 4@1
+ *   n2 has written 1@1 2@2, and writes "term 3, vote for n1"
+ *     <- broken: 2@2 may be committed, and n1 would overwrite it
+ */
+import type { MemberId, Term, Write } from '../../../raft/index.ts';
+import { type Law, LawBroken, type Observation } from '../model/law.ts';
+import { PerNode } from '../model/per-node.ts';
+import type { ShadowLogs } from '../model/shadow-logs.ts';
+
+export class VotesForAsGood implements Law {
+  readonly name = 'votes only for up-to-date logs';
+  readonly hears = ['sent', 'persist'] as const;
+  readonly #shadows: ShadowLogs;
+  readonly #asked = new PerNode(() => ({ term: 0, lastIndex: 0, lastTerm: 0 }));
+
+  constructor(shadows: ShadowLogs) {
+    this.#shadows = shadows;
+  }
+
+  observe(observation: Observation, nowMs: number): void {
+    const { node } = observation;
+    if (observation.type === 'sent' && observation.message.type === 'vote') {
+      const { term, last } = observation.message;
+      const asked = this.#asked.of(node);
+      asked.term = term;
+      asked.lastIndex = last.index;
+      asked.lastTerm = last.term;
+    }
+    if (observation.type !== 'persist') return;
+    const { write } = observation;
+    if (write.hardState === null || write.hardState.votedFor === null) return;
+    this.#votes(node, write.hardState.votedFor, write.hardState.term, write, nowMs);
+  }
+
+  #votes(node: MemberId, candidate: MemberId, term: Term, write: Write, nowMs: number): void {
+    const theirs = this.#asked.of(candidate);
+    if (candidate === node || theirs.term !== term) return;
+    const { log } = this.#shadows.of(node).written;
+    const ownIndex = (write.append[0]?.index ?? write.truncateFrom ?? log.lastIndex + 1) - 1;
+    const ownTerm = log.termAt(ownIndex) ?? 0;
+    if (theirs.lastTerm > ownTerm || (theirs.lastTerm === ownTerm && theirs.lastIndex >= ownIndex)) return;
+    throw new LawBroken(
+      this.name,
+      node,
+      nowMs,
+      `it votes in term ${term} for ${candidate}, whose log ends at ${theirs.lastIndex}@${theirs.lastTerm}, ` +
+        `with ${ownIndex}@${ownTerm} in its own`,
+    );
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * A read with bounded staleness is never older than the age that it reports. Its state contains every entry that any
+ * node had applied that long ago, because such an entry may have been acknowledged. The age is checked in true
+ * (simulator) time, with an allowance for slow clocks.
+ */
+import type { LogIndex } from '../../../raft/index.ts';
+import { lowerBoundOf } from '../../linearizability/witness/lower-bound.ts';
+import { LawBroken, type Law, type Observation } from '../model/law.ts';
+
+/**
+ * The iteration in `#trueAgeMs` stops when a step adds less than this. Each step is at most 0.95 times the previous
+ * step, so all omitted steps add up to less than 20 times this value.
+ */
+const CLOSE_ENOUGH_MS = 0.01;
+
+export class BoundedAge implements Law {
+  readonly name = 'a bounded read is as fresh as it says';
+  readonly hears = ['applied', 'answered'] as const;
+  readonly #behindMs: (fromMs: number, toMs: number) => number;
+  /** `#atMs[i]` is the time at which `#indexes[i]` was first applied on any node. Both lists are ascending. */
+  readonly #atMs: number[] = [];
+  readonly #indexes: LogIndex[] = [];
+
+  constructor(behindMs: (fromMs: number, toMs: number) => number) {
+    this.#behindMs = behindMs;
+  }
+
+  observe(observation: Observation, nowMs: number): void {
+    if (observation.type === 'applied') {
+      const { index } = observation.entry;
+      if (index <= (this.#indexes.at(-1) ?? 0)) return;
+      this.#atMs.push(nowMs);
+      this.#indexes.push(index);
+    }
+    if (observation.type !== 'answered') return;
+    const { node, applied, ageMs } = observation;
+    const thenMs = nowMs - this.#trueAgeMs(ageMs, nowMs);
+    const known = this.#indexes[lowerBoundOf(this.#atMs, thenMs) - 1] ?? 0;
+    if (known <= applied) return;
+    const sentence = `it says ${ageMs} ms and has applied ${applied}, but ${known} was applied before that`;
+    throw new LawBroken(this.name, node, nowMs, sentence);
+  }
+
+  /**
+   * Returns the longest true duration, ending now, that a slow clock may have measured as `ageMs`. Adding the time that
+   * the clock lost lengthens the interval, in which it lost still more, so the result is found by iteration.
+   */
+  #trueAgeMs(ageMs: number, nowMs: number): number {
+    for (let longest = ageMs; ; ) {
+      const longer = ageMs + this.#behindMs(nowMs - longest, nowMs);
+      if (longer - longest < CLOSE_ENOUGH_MS) return longer + 20 * CLOSE_ENOUGH_MS;
+      longest = longer;
+    }
+  }
+}

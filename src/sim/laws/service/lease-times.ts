@@ -1,0 +1,116 @@
+/**
+ * A lease ends in time: at most its time to live, one failover and one second after its last renewal. This is measured
+ * from the committed log and the true times at which its entries were committed. Time with faults does not count, since
+ * expiring a lease needs working disks and links too. Nor does time in which no leader could commit: between two
+ * commits of different terms, or between two commits that are far apart. (While leases exist, a working leader commits
+ * an entry with its time, a stamp, several times a second.)
+ *
+ *   committed at      1,000          1,250     1,500 │ 2,300 │ 2,550        3,400
+ *                     renewed, 1 s   stamp     stamp │ new   │ stamp        expired
+ *                                                    └ 800 ─┘               2,400 − 800 − 1,000: 600 ms late
+ */
+import type { LeaseOperation, Operation } from '../../../kv/contract/operation.ts';
+import type { CommittedEntry } from '../../linearizability/index.ts';
+import { LeaseReplay } from '../../linearizability/witness/lease-replay.ts';
+import { LawBroken } from '../model/law.ts';
+
+/** An entry of the log with the time at which it was first applied. */
+export interface TimedEntry extends CommittedEntry {
+  readonly atMs: number;
+}
+
+export interface LeaseTimes {
+  /** The number of leases that ended because they were not renewed. */
+  readonly ended: number;
+  /** The most that a lease expired after its time to live, not counting time in which no leader could commit. */
+  readonly lateMsMax: number;
+}
+
+export const LATE_MS_MAX = 1_000;
+/**
+ * The longest gap between two commits of a working leader while leases exist: the interval of its time stamps and
+ * expiry checks, plus a sync and a round trip. A longer gap counts as time without a leader.
+ */
+const QUIET_MS_MAX = 400;
+
+/** A lease's time to live, and when it was last granted or renewed: in true time (`atMs`) and `LedTime` (`ledMs`). */
+interface Renewed {
+  readonly ttlMs: number;
+  readonly atMs: number;
+  readonly ledMs: number;
+}
+
+/**
+ * Checks that every lease in the log expired on time. For an interval, `calmMs` returns how much of it was free of
+ * faults, and `behindMs` returns how much time the leaders' clocks may have lost in it. @throws LawBroken
+ */
+export function checkLeaseTimes(
+  log: readonly TimedEntry[],
+  calmMs: (fromMs: number, toMs: number) => number,
+  behindMs: (fromMs: number, toMs: number) => number,
+): LeaseTimes {
+  const leases = new LeaseReplay();
+  const renewed = new Map<bigint, Renewed>();
+  const led = new LedTime(calmMs);
+  const lateMs: number[] = [];
+  for (const entry of log) {
+    led.committed(entry);
+    leases.entryBegins(entry.clusterTimeMs);
+    for (const [ordinal, { operation }] of entry.requests.entries()) {
+      if (!isLeaseOperation(operation)) continue;
+      const ended = leases.apply(operation, { ...entry, ordinal });
+      for (const id of namedBy(operation, entry, ordinal)) {
+        const ttlMs = operation.type === 'leaseGrant' ? operation.ttlMs : renewed.get(id)?.ttlMs;
+        if (ttlMs !== undefined) renewed.set(id, { ttlMs, atMs: entry.atMs, ledMs: led.ms });
+      }
+      for (const id of ended) {
+        const since = renewed.get(id);
+        renewed.delete(id);
+        if (operation.type !== 'leaseExpire' || since === undefined) continue;
+        const late = led.ms - since.ledMs - since.ttlMs - behindMs(since.atMs, entry.atMs);
+        checkLateness(id, since.ttlMs, late, entry.atMs);
+        lateMs.push(late);
+      }
+    }
+  }
+  return { ended: lateMs.length, lateMsMax: lateMs.reduce((most, each) => Math.max(most, each), 0) };
+}
+
+function checkLateness(id: bigint, ttlMs: number, lateMs: number, nowMs: number): void {
+  if (lateMs <= LATE_MS_MAX) return;
+  const sentence = `lease ${id} of ${ttlMs} ms ended ${lateMs.toFixed(1)} ms late, while there was a leader`;
+  throw new LawBroken('a lease expires on time', null, nowMs, sentence);
+}
+
+function isLeaseOperation(operation: Operation): operation is LeaseOperation {
+  return operation.type.startsWith('lease');
+}
+
+/** Returns the leases that the operation grants or renews. */
+function namedBy(operation: LeaseOperation, { index }: TimedEntry, ordinal: number): readonly bigint[] {
+  if (operation.type === 'leaseRenew') return operation.ids;
+  if (operation.type !== 'leaseGrant') return [];
+  return [operation.id === 0n ? (BigInt(index) << 20n) + BigInt(ordinal) : operation.id];
+}
+
+/** Adds up the fault-free time, in milliseconds, in which the log shows that a leader was able to commit. */
+class LedTime {
+  readonly #calmMs: (fromMs: number, toMs: number) => number;
+  #ms = 0;
+  #last: TimedEntry | null = null;
+
+  constructor(calmMs: (fromMs: number, toMs: number) => number) {
+    this.#calmMs = calmMs;
+  }
+
+  get ms(): number {
+    return this.#ms;
+  }
+
+  committed(entry: TimedEntry): void {
+    const last = this.#last;
+    this.#last = entry;
+    if (last?.term !== entry.term || entry.atMs - last.atMs > QUIET_MS_MAX) return;
+    this.#ms += this.#calmMs(last.atMs, entry.atMs);
+  }
+}

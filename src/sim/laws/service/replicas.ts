@@ -1,0 +1,143 @@
+/**
+ * Checks two properties of single replicas at the end of a run. The committed log is applied again on two fresh state
+ * machines. One never frees history. The other has a stopped clock, so that only requests change its state; no session
+ * or lease expires there, so its state is not compared with that of real nodes.
+ *
+ * - Different states have different digests. Otherwise a replica that missed a change would seem equal to the others.
+ *   Broken if "compact to 5" leaves the digest unchanged, although it changes what can be read.
+ * - History is kept: a node has every event from its floor on. Broken if the floor is 5 and only the events of
+ *   revisions 6, 7 and 8 are in memory, because a watch from 5 also needs the event of 5.
+ */
+import { createStateMachine } from '../../../kv/index.ts';
+import type { SessionLimits } from '../../../kv/index.ts';
+import type { Reply, Revision } from '../../../kv/contract/operation.ts';
+import type { StateMachine } from '../../../kv/state-machine.ts';
+import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
+import { LawBroken } from '../model/law.ts';
+import type { Request } from '../../../kv/contract/request.ts';
+
+export interface Replica {
+  readonly node: string;
+  readonly machine: Pick<StateMachine, 'appliedIndex' | 'history'>;
+}
+
+export interface ReplicaOptions {
+  /** The session limits that the cluster ran with. @default the production limits */
+  readonly sessionLimits?: SessionLimits;
+  /** The state machine, run with a stopped clock, on which the digests are checked. By default a new one. */
+  readonly still?: StateMachine;
+}
+
+/** Checks that every change alters the digest and that each replica has kept its history. @throws LawBroken */
+export function checkReplicas(
+  log: CommittedLog,
+  replicas: readonly Replica[],
+  nowMs: number,
+  { sessionLimits, still = createStateMachine(sessionLimits) }: ReplicaOptions = {},
+): void {
+  const whole = createStateMachine(sessionLimits);
+  const events = new EventCounts();
+  const kept = new KeptReplies();
+  for (const entry of log) {
+    fillGap(still, entry.index);
+    applyTold(still, entry, kept, nowMs);
+    fillGap(whole, entry.index);
+    whole.apply(entry.index, entry.clusterTimeMs, entry.requests, entry.term);
+    events.after(whole);
+  }
+  for (const { node, machine } of replicas) {
+    if (machine.appliedIndex < whole.appliedIndex) continue;
+    const { floor, eventCount } = machine.history;
+    const promised = events.from(floor);
+    if (eventCount >= promised) continue;
+    const sentence = `it holds ${eventCount} events, where its history from revision ${floor} on has ${promised}`;
+    throw new LawBroken('history is kept', node, nowMs, sentence);
+  }
+}
+
+/** Applies empty entries up to `index` - 1. The given log omits entries without requests, but indexes must be dense. */
+function fillGap(machine: StateMachine, index: number): void {
+  while (machine.appliedIndex < index - 1) machine.apply(machine.appliedIndex + 1, STILL_MS, []);
+}
+
+const STILL_MS = 0;
+
+function applyTold(
+  machine: StateMachine,
+  { index, term, requests }: CommittedEntry,
+  kept: KeptReplies,
+  nowMs: number,
+): void {
+  const { revision } = machine;
+  const { floor } = machine.history;
+  const digest = machine.digest();
+  const replies = machine.apply(index, STILL_MS, requests, term);
+  const isKept = kept.grow(requests, replies);
+  const isChanged = isKept || machine.revision !== revision || machine.history.floor !== floor;
+  if (!isChanged || machine.digest() !== digest) return;
+  const sentence = `entry ${index}@${term} changes the state, and its digest stays ${digest}`;
+  throw new LawBroken('different states have different digests', null, nowMs, sentence);
+}
+
+/** Tracks which replies the sessions store. Storing a new reply is a change of state and must change the digest. */
+class KeptReplies {
+  readonly #numbers = new Set<string>();
+
+  /**
+   * Records the requests of an entry. Returns true if a session has stored something new: the first reply to a sequence
+   * number, or the mark that a sequence number will never be applied.
+   */
+  grow(requests: readonly Request[], replies: readonly Reply[]): boolean {
+    const numbers = requests.flatMap((request, ordinal) => numberOf(request, replies[ordinal]));
+    const before = this.#numbers.size;
+    for (const number of numbers) this.#numbers.add(number);
+    return this.#numbers.size > before;
+  }
+}
+
+function numberOf({ session, sequence, operation }: Request, reply: Reply | undefined): string[] {
+  if (reply === undefined) return [];
+  if (operation.type === 'resolve') {
+    const isMarked = reply.type === 'resolve' && reply.resolution.type === 'never';
+    return isMarked ? [`${operation.session}/${operation.sequence}`] : [];
+  }
+  const isRefused = reply.type === 'failure' && NOT_KEPT.has(reply.failure.code);
+  return session === 0n || isRefused ? [] : [`${session}/${sequence}`];
+}
+
+/**
+ * Failures that reject the session or the sequence number, not the operation. A session does not store such replies.
+ */
+const NOT_KEPT: ReadonlySet<string> = new Set([
+  'SESSION_EXPIRED',
+  'SESSION_NOT_OWNED',
+  'SEQUENCE_ACKNOWLEDGED',
+  'RESOLVED_NEVER',
+  'TOO_MANY_UNACKNOWLEDGED',
+]);
+
+/** Counts the history events of a replay, to derive a lower bound for the events from any revision on. */
+class EventCounts {
+  /** For each revision, an upper bound for the total number of events in all earlier revisions. */
+  readonly #below = new Map<Revision, number>();
+  #revision: Revision = 1;
+  #total = 0;
+
+  /**
+   * Records the event count after an entry was applied. The count before the entry's first revision is exact. For its
+   * later revisions only a bound is known, from the fact that each revision has at least one event.
+   */
+  after({ revision, history }: StateMachine): void {
+    this.#below.set(this.#revision + 1, this.#total);
+    for (let at = this.#revision + 2; at <= revision; at += 1) {
+      this.#below.set(at, history.eventCount - (revision - at + 1));
+    }
+    this.#revision = revision;
+    this.#total = history.eventCount;
+  }
+
+  /** Returns a lower bound for the number of events in revision `floor` and all later revisions. */
+  from(floor: Revision): number {
+    return this.#total - (this.#below.get(floor) ?? 0);
+  }
+}

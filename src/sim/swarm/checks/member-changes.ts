@@ -1,0 +1,46 @@
+/** Determines the current members, and when a change must be complete. */
+import type { Membership } from '../../../raft/contract/membership.ts';
+import { membersOf } from '../../../raft/members/quorum.ts';
+import { nameOf } from '../../../wire/names/member-id.ts';
+import { LawBroken } from '../../laws/model/law.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import type { Plan } from '../plan/plan.ts';
+
+/**
+ * The time allowed for a node to join as a voter. The node asks to join every second, can replace its former member
+ * once that has been away for five seconds, and after catching up is checked twice, half a second apart.
+ */
+const STEPS_MS = 10_000;
+
+/**
+ * Returns for how many milliseconds a membership change may continue after the faults have ended. This includes two
+ * elections, because the change may remove the first leader.
+ */
+export function changesLastMs(
+  { spares, timing }: Pick<Plan, 'spares' | 'timing'>,
+  areDamaged: boolean,
+): number {
+  return spares === 0 && !areDamaged ? 0 : STEPS_MS + 8 * timing.electionTimeoutMaxMs;
+}
+
+/** Returns the nodes that are members of `committed`, the last committed membership; the founders if it is null. */
+export function presentIn(
+  committed: Membership | null,
+  nodes: readonly SimulatedNode[],
+  { size }: Pick<Plan, 'size'>,
+): readonly SimulatedNode[] {
+  if (committed === null) return nodes.slice(0, size);
+  const members = membersOf(committed).map(nameOf);
+  return nodes.filter(({ id }) => members.includes(id));
+}
+
+/** Checks that the last committed membership is not joint and has no learners left. @throws LawBroken */
+export function changesAreOver(committed: Membership | null, nowMs: number): void {
+  if (committed === null || committed.outgoing.length + committed.learners.length === 0) return;
+  const { voters, outgoing, learners } = committed;
+  const named = Object.entries({ voters, outgoing, learners }).map(
+    ([what, ids]) => `${what} ${ids.join(', ')}`,
+  );
+  const sentence = `all faults have ended, but it makes no progress: ${named.join('; ')}`;
+  throw new LawBroken('a membership change completes', null, nowMs, sentence);
+}

@@ -1,0 +1,14 @@
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import type { Fault } from '../plan/faults.ts';
+
+/** A fault that is in progress. */
+export interface Active {
+  readonly fault: Fault;
+  /** The node that the fault affects, selected when the fault began; null if the fault has no single target. */
+  readonly node: SimulatedNode | null;
+  readonly sinceMs: number;
+  /** Whether the links that this fault blocks are blocked at the moment. A flapping link toggles this. */
+  down: boolean;
+  /** Functions that remove the fault's event handlers and timers. They are called when the fault ends. */
+  readonly watches: (() => void)[];
+}

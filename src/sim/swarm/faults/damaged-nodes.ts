@@ -1,0 +1,133 @@
+/** Tracks nodes whose stored data the simulator has damaged, until they are voters again with a new data directory. */
+import type { MemberId } from '../../../raft/contract/types.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import { LawBroken } from '../../laws/model/law.ts';
+import type { Observation } from '../../laws/model/law.ts';
+
+/** Errors with which a node refuses to open its data directory. They are acceptable only if that data was damaged. */
+const REFUSALS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
+
+export class DamagedNodes {
+  readonly #nodes: readonly SimulatedNode[];
+  /** Returns the voters of the last committed membership. */
+  readonly #voters: () => readonly MemberId[];
+  readonly #isChanging: () => boolean;
+  /** The damaged nodes, each with the member id that it had when it was damaged. */
+  readonly #damaged = new Map<SimulatedNode, MemberId>();
+  /**
+   * The nodes that have opened their log as part of the cluster. No data is damaged until all founders have: before
+   * that, wiping a directory could legitimately lead to founding the cluster again.
+   */
+  readonly #founded = new Set<SimulatedNode>();
+  /**
+   * The node whose directory was rolled back to an older copy and that has not noticed yet; null if there is none. Its
+   * peers must detect the rollback, so no node is damaged meanwhile.
+   */
+  #older: { readonly node: SimulatedNode; readonly member: MemberId } | null = null;
+
+  /** `isChanging` returns whether a membership change has begun and is not yet complete. */
+  constructor(nodes: readonly SimulatedNode[], voters: () => readonly MemberId[], isChanging: () => boolean) {
+    this.#isChanging = isChanging;
+    this.#nodes = nodes;
+    this.#voters = voters;
+  }
+
+  /** True once all founders have joined the cluster. Until then no node is expected to serve clients. */
+  get areFounded(): boolean {
+    return this.#founded.size >= this.#voters().length;
+  }
+
+  /** True while at least one damaged node has not recovered. */
+  get areSome(): boolean {
+    this.#letGo();
+    return this.#damaged.size > 0;
+  }
+
+  /** Returns whether the node may be damaged now while a majority stays intact. If so, records it as damaged. */
+  mayAdd(node: SimulatedNode): boolean {
+    if (!this.areFounded || node.running?.core === null || this.#older !== null) return false;
+    if (this.#isChanging()) return false;
+    this.#letGo();
+    const most = (this.#voters().length - 1) >> 1;
+    if (!this.#damaged.has(node) && this.#damaged.size >= most) return false;
+    this.#damaged.set(node, node.member);
+    return true;
+  }
+
+  /**
+   * Forgets the damaged nodes that have recovered, that is, are voters under a new incarnation. A node on an older copy
+   * of its directory has not recovered, even if the incarnation of that copy is a voter.
+   */
+  #letGo(): void {
+    for (const [node, before] of this.#damaged) {
+      const isBack = node.member !== before && this.#voters().includes(node.member);
+      if (isBack && this.#older?.node !== node) this.#damaged.delete(node);
+    }
+  }
+
+  started(id: MemberId): void {
+    const node = this.#nodes.find(({ member }) => member === id);
+    if (node !== undefined) this.#founded.add(node);
+  }
+
+  /** Records that the node's directory was rolled back to an older copy. `member` is the member id in that copy. */
+  putBack(node: SimulatedNode, member: MemberId): void {
+    this.#older = { node, member };
+  }
+
+  /**
+   * Whether the observation comes from a node on an older copy of its directory. The laws skip such observations until
+   * that node has a new directory, because its peers must ignore it meanwhile.
+   */
+  countsForNothing({ type, node }: Observation): boolean {
+    if (this.#older?.member !== node || type === 'ended') return false;
+    return true;
+  }
+
+  /** Records that a node has opened a directory as `member`. A new member id ends that node's rollback. */
+  opened(member: MemberId): void {
+    if (this.#older !== null && this.#older.node.member === member && this.#older.member !== member)
+      this.#older = null;
+  }
+
+  /** Whether the node was damaged and is not yet a voter again. */
+  isRecovering(node: SimulatedNode): boolean {
+    this.#letGo();
+    return this.#damaged.has(node);
+  }
+
+  /**
+   * Returns whether the damage explains that a process ended with this error. If the node cannot recover by itself, its
+   * directory is emptied, as the hint recommends.
+   */
+  excuses(node: SimulatedNode, code: string): boolean {
+    if (!this.#damaged.has(node) || !REFUSALS.has(code)) return false;
+    node.emptyDirectory();
+    return true;
+  }
+
+  /**
+   * Checks at the end of a run that every member is running and is a voter. Damaged nodes must have recovered by now,
+   * because a majority was never damaged at the same time.
+   * @throws LawBroken
+   */
+  areBack(members: readonly SimulatedNode[], nowMs: number): void {
+    if (this.#older !== null) {
+      const sentence = 'it runs on an older copy of its directory and has not detected it';
+      throw new LawBroken(
+        'a node detects an older copy of its directory',
+        this.#older.member,
+        nowMs,
+        sentence,
+      );
+    }
+    for (const { member, running } of members) {
+      const hasVote = this.#voters().includes(member);
+      if (running !== null && running.core !== null && hasVote) continue;
+      const state =
+        running === null ? 'down' : `${running.status().phase} and ${running.status().waitingFor}`;
+      const sentence = `it is ${state}${hasVote ? '' : ', and has no vote'}`;
+      throw new LawBroken('a damaged node recovers', member, nowMs, sentence);
+    }
+  }
+}

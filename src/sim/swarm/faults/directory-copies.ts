@@ -1,0 +1,63 @@
+/**
+ * Copies of data directories, like those in a backup of a machine. A node cannot tell from a restored copy that it was
+ * rolled back. Only its peers can, by remembering a higher count of its disk writes than the copy has
+ * (server/cluster/write-counts.ts). So a copy is restored only after every peer has stored such a higher count.
+ */
+import type { MemberId } from '../../../raft/contract/types.ts';
+import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
+import { stateOf } from '../../../storage/log/log-records.ts';
+import { decodeRemembered, REMEMBERED_FILE } from '../../../storage/directory/remembered-writes.ts';
+import { memberId } from '../../../wire/names/member-id.ts';
+import type { DiskImage } from '../../disk/index.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+
+export class DirectoryCopies {
+  readonly #nodes: readonly SimulatedNode[];
+  readonly #copies = new Map<SimulatedNode, DiskImage>();
+
+  constructor(nodes: readonly SimulatedNode[]) {
+    this.#nodes = nodes;
+  }
+
+  take(): void {
+    for (const node of this.#nodes) this.#copies.set(node, node.disk.snapshot());
+  }
+
+  /** Returns the saved copy of the node's directory; null if there is none or a peer could not detect the rollback. */
+  of(node: SimulatedNode): DiskImage | null {
+    const copy = this.#copies.get(node);
+    if (copy === undefined || !hasIdentity(copy)) return null;
+    const writes = writesOf(copy);
+    const member = memberIn(copy);
+    const others = this.#nodes.filter((other) => other !== node);
+    const canTell = writes !== null && others.every((other) => rememberedBy(other, member) > writes);
+    return canTell ? copy : null;
+  }
+}
+
+/** Returns the count of disk writes that the image's state record stores; null if that record is missing or damaged. */
+function writesOf({ records }: DiskImage): number | null {
+  const last = records.at(records.size - 1);
+  const state = last === undefined ? null : stateOf(last);
+  return state?.kind === 'sound' ? state.state.writes : null;
+}
+
+/** A directory whose identity file is damaged or missing belongs to no member, so it is not an older copy of one. */
+function hasIdentity(image: DiskImage): boolean {
+  try {
+    memberIn(image);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export function memberIn({ files }: DiskImage): MemberId {
+  const { nodeId, incarnation } = decodeIdentity(files.get(IDENTITY_FILE) ?? new Uint8Array(0), 'a copy');
+  return memberId(nodeId, incarnation);
+}
+
+function rememberedBy(other: SimulatedNode, member: MemberId): number {
+  const file = other.disk.snapshot().files.get(REMEMBERED_FILE);
+  return file === undefined ? 0 : (decodeRemembered(file)[member] ?? 0);
+}

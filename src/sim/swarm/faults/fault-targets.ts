@@ -1,0 +1,30 @@
+/** The parts of the simulation that the fault injector (`Nemesis`) acts on. */
+import type { MemberId } from '../../../raft/contract/types.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
+import type { Network } from '../../network/network.ts';
+import type { Climate } from '../../network/weather.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import type { Hosts } from '../plan/blocked-pairs.ts';
+
+export interface FaultTargets {
+  readonly kernel: Kernel;
+  readonly network: Network;
+  readonly nodes: readonly SimulatedNode[];
+  readonly hosts: Hosts;
+  /** The network's normal delays and losses. */
+  readonly climate: Climate;
+  note(this: void, line: () => string): void;
+  /**
+   * Returns whether this node's data may be damaged now; never true for a majority. If true, the node is recorded as
+   * damaged, and its refusal to open its directory is no longer an error.
+   */
+  mayDestroy(this: void, node: SimulatedNode): boolean;
+  /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
+  putBack(this: void, node: SimulatedNode, member: MemberId): void;
+  /** Starts the node unless it is running. */
+  revive(this: void, node: SimulatedNode): void;
+  /** Sets the interval at which the crowds of clients send their requests; null stops them. */
+  flood(this: void, everyMs: number | null): void;
+  /** Called whenever a fault has begun or ended. */
+  changed(this: void): void;
+}

@@ -1,0 +1,180 @@
+/** Draws one fault of a kind with its parameters. */
+import type { RandomStream } from '../../kernel/random.ts';
+import { LEVELS } from '../../../wire/versions.ts';
+import { SPARES } from './faults.ts';
+import type { Harm, HarmKind, Whom } from './faults.ts';
+
+/** The feature level of a fictitious next software version, for simulating upgrades. */
+export const NEXT_LEVEL = LEVELS.max + 1;
+
+export function drawHarm(
+  kind: HarmKind,
+  draws: RandomStream,
+  size: number,
+  whom: Whom = drawWhom(draws, size),
+): Harm {
+  switch (kind) {
+    case 'crash':
+      return { kind, whom, death: draws.pick(['kill', 'power cut']) };
+    case 'left behind':
+      return { kind, whom, death: draws.pick(['kill', 'power cut']) };
+    case 'crash at step':
+      return { kind, whom, death: draws.pick(['kill', 'power cut']), steps: draws.between(1, 40) };
+    case 'crash in truncation':
+      return {
+        kind,
+        whom: 'leader',
+        death: draws.pick(['kill', 'power cut']),
+        steps: draws.between(1, 3),
+        downMs: draws.pick([1, 100, 1_000]),
+      };
+    case 'partition':
+      return { kind, group: drawGroup(draws, size), clientsToo: draws.chance(40) };
+    case 'isolate':
+      return { kind, whom, way: draws.pick(['both', 'both', 'in', 'out']) };
+    case 'stale leader':
+      return {
+        kind,
+        whom: 'leader',
+        rate: draws.pick([0.05, 0.2, 0.5]),
+        slowMs: draws.pick([0, 50, 400]),
+        companions: draws.below((size - 1) >> 1),
+      };
+    case 'bridge': {
+      const bridge = draws.below(size);
+      return { kind, bridge, group: drawGroup(draws, size).filter((node) => node !== bridge) };
+    }
+    case 'one-way':
+      return { kind, pairs: drawPairs(draws, size) };
+    case 'slow links':
+      return {
+        kind,
+        pairs: drawPairs(draws, size),
+        lateMs: draws.pick([50, 200, 500, 1_500]),
+        clientsToo: draws.chance(50),
+      };
+    case 'late farewell':
+      return { kind, whom: 'leader', group: drawGroup(draws, size), lateMs: draws.pick([50, 200, 500]) };
+    case 'late copies':
+      return { kind, percent: draws.pick([5, 20, 50]), lateMs: draws.pick([50, 300, 2_000]) };
+    case 'lost answers':
+      return { kind, percent: draws.pick([5, 30, 60]) };
+    case 'resets':
+      return { kind, whom, everyMs: draws.pick([20, 100, 400]) };
+    case 'deaf clients':
+      return { kind, places: [0, 1, 2, 3, 4, 5].filter(() => draws.chance(50)) };
+    case 'short disk':
+      return { kind, whom, companions: draws.below(size), share: draws.pick([0.9, 0.9, 0.4, 0.2, 0.1]) };
+    case 'copied directory':
+      return { kind, whom, of: draws.pick(['itself', 'itself', 'itself', 'another']) };
+    case 'flap':
+      return { kind, whom, everyMs: draws.pick([20, 100, 400, 1_500]) };
+    case 'climate':
+      return { kind, climate: drawClimate(draws) };
+    case 'slow disk':
+      return {
+        kind,
+        whom,
+        faults: {
+          slowSyncPercent: draws.pick([5, 30, 100]),
+          slowSyncMs: { minMs: 5, maxMs: draws.pick([50, 400, 2_000]) },
+        },
+      };
+    case 'failing disk':
+      return {
+        kind,
+        whom,
+        faults: draws.chance(50) ? { full: true } : { writeErrorPercent: 20, readErrorPercent: 10 },
+      };
+    case 'clock':
+      return { kind, whom, rate: draws.pick([0.5, 0.9, 1.1, 2]) };
+    case 'clock jump':
+      return { kind, whom, aheadMs: draws.pick([100, 1_000, 60_000, 3_600_000]) };
+    case 'damage':
+      return { kind, whom, ...drawDamage(draws) };
+    case 'flood':
+      return { kind, everyMs: draws.pick([100, 250, 500]) };
+    case 'broken transfer':
+      return {
+        kind,
+        whom,
+        end: draws.pick(['sender', 'receiver']),
+        how: draws.pick(['stop', 'kill', 'power cut']),
+        chunks: draws.between(1, 4),
+        downMs: draws.pick([1, 100, 1_000]),
+      };
+    case 'lying disk':
+      return { kind, whom, steps: draws.between(1, 40), beyond: draws.pick([1, 1, 4]) };
+    case 'other members':
+      return { kind, whom: draws.chance(50) ? size + draws.below(SPARES) : whom };
+    case 'other version':
+      return { kind, whom, levelMax: draws.pick([LEVELS.max, NEXT_LEVEL, NEXT_LEVEL, NEXT_LEVEL]) };
+    case 'stop':
+    case 'sleep':
+    case 'clog':
+    case 'stuck disk':
+      return { kind, whom };
+    case 'ring':
+      return { kind };
+  }
+}
+
+function drawWhom(draws: RandomStream, size: number): Whom {
+  if (draws.chance(40)) return 'leader';
+  return draws.chance(20) ? 'follower' : draws.below(size);
+}
+
+/** Draws a subset of the node numbers, with at least one node inside and at least one outside. */
+function drawGroup(draws: RandomStream, size: number): readonly number[] {
+  const all = Array.from({ length: size }, (_, i) => i);
+  const group = all.filter(() => draws.chance(50));
+  if (group.length === 0 || group.length === size) return [draws.below(size)];
+  return group;
+}
+
+function drawPairs(draws: RandomStream, size: number): readonly (readonly [number, number])[] {
+  const pairs: (readonly [number, number])[] = [];
+  const percent = draws.pick([10, 30, 60]);
+  for (let from = 0; from < size; from += 1) {
+    for (let to = 0; to < size; to += 1) {
+      if (from !== to && draws.chance(percent)) pairs.push([from, to]);
+    }
+  }
+  return pairs;
+}
+
+function drawClimate(draws: RandomStream): Extract<Harm, { kind: 'climate' }>['climate'] {
+  return {
+    delayLeastMs: draws.pick([0.3, 5, 30]),
+    delaySpreadMs: draws.pick([1, 20, 100]),
+    lossPercent: draws.pick([0, 0, 5, 30]),
+    messages: {
+      dropped: draws.pick([0, 2, 20]),
+      doubled: draws.pick([0, 2, 20]),
+      delayed: draws.pick([0, 2, 20]),
+      replayed: draws.pick([0, 2, 10]),
+    },
+  };
+}
+
+function drawDamage(draws: RandomStream): Pick<Extract<Harm, { kind: 'damage' }>, 'damage' | 'moment'> {
+  const damage = draws.pick([
+    { kind: 'bit flip', of: 'record' },
+    { kind: 'bit flip', of: 'record' },
+    { kind: 'bit flip', of: 'newest block' },
+    { kind: 'bit flip', of: 'newest block' },
+    { kind: 'bit flip', of: 'file' },
+    { kind: 'bit flip', of: 'snapshot' },
+    { kind: 'lost record' },
+    { kind: 'hole' },
+    { kind: 'lost batches', behind: 1 },
+    { kind: 'lost batches', behind: 1 },
+    { kind: 'lost batches', behind: 4 },
+    { kind: 'lost file' },
+    { kind: 'lost log' },
+    { kind: 'wiped' },
+  ] as const);
+  if (damage.kind === 'lost batches' && damage.behind === 1) return { damage, moment: 'after a promise' };
+  const isOfNewest = damage.kind === 'bit flip' && damage.of === 'newest block';
+  return { damage, moment: isOfNewest ? 'before the watermark' : 'at once' };
+}

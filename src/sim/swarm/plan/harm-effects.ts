@@ -1,0 +1,65 @@
+/** The effects of a fault on disks and answers, and its duration. */
+import type { DiskFaults } from '../../disk/index.ts';
+import type { CopyRate } from '../../network/weather.ts';
+import type { Fault, Harm } from './faults.ts';
+
+/** Whether the fault ignores `forMs` and waits for an event, at most until the fault phase of the round ends. */
+export function waits(harm: Harm): boolean {
+  if (['crash in truncation', 'left behind', 'broken transfer'].includes(harm.kind)) return true;
+  return harm.kind === 'damage' && harm.moment !== 'at once';
+}
+
+/** Whether the fault affects the node `whom`: as its target `node`, or as a companion in a 'short disk' fault. */
+export function befalls<Node>(
+  { fault: { harm }, node }: { readonly fault: Fault; readonly node: Node | null },
+  whom: Node,
+  nodes: readonly Node[],
+): boolean {
+  if (harm.kind !== 'short disk' || whom === node) return whom === node;
+  return nodes.filter((each) => each !== node).indexOf(whom) < harm.companions;
+}
+
+/** Whether the fault makes every node count as unhealthy. 'late copies' does not, because it must have no effect. */
+export function ailsAll({ kind }: Harm): boolean {
+  return ['climate', 'slow links', 'late farewell', 'lost answers'].includes(kind);
+}
+
+/** Returns the percentage of answers to clients that are lost: the highest among the given faults. */
+export function answersLost(harms: readonly Harm[]): number {
+  const shares = harms.map((harm) => (harm.kind === 'lost answers' ? harm.percent : 0));
+  return Math.max(0, ...shares);
+}
+
+/** Returns the settings of the last 'late copies' fault in the list, or null if there is none. */
+export function lateCopies(harms: readonly Harm[]): CopyRate | null {
+  return harms.findLast((harm) => harm.kind === 'late copies') ?? null;
+}
+
+/** Returns the shortest request interval among the given flood faults, or null if there is no flood. */
+export function floodEveryMs(harms: readonly Harm[]): number | null {
+  const times = harms.flatMap((harm) => (harm.kind === 'flood' ? [harm.everyMs] : []));
+  return times.length === 0 ? null : Math.min(...times);
+}
+
+/** Returns the least free disk space that the given faults leave, as a share of the reserve; null if none limits it. */
+export function shareLeft(harms: readonly Harm[]): number | null {
+  const shares = harms.flatMap((harm) => (harm.kind === 'short disk' ? [harm.share] : []));
+  return shares.length === 0 ? null : Math.min(...shares);
+}
+
+/** How long low disk space may affect the cluster after it has ended: nodes poll once a second and tell their peers. */
+const SPACE_TOLD_MS = 2_500;
+
+/** Returns for how many milliseconds the effects of a fault may continue after the fault has ended. */
+export function lastsMs(harm: Harm): number {
+  if (harm.kind === 'short disk') return SPACE_TOLD_MS;
+  return 'lateMs' in harm ? harm.lateMs : (diskFaultsOf(harm).slowSyncMs?.maxMs ?? 0);
+}
+
+export function diskFaultsOf(harm: Harm): Partial<DiskFaults> {
+  if (harm.kind === 'stale leader' && harm.slowMs > 0) {
+    return { slowSyncPercent: 100, slowSyncMs: { minMs: harm.slowMs / 8, maxMs: harm.slowMs } };
+  }
+  if (harm.kind === 'slow disk' || harm.kind === 'failing disk') return harm.faults;
+  return harm.kind === 'stuck disk' ? { stuck: true } : {};
+}

@@ -1,0 +1,41 @@
+/** Adds a heavy load to a plan: large requests to nodes that are slow and have little disk space. */
+import type { RandomStream } from '../../kernel/random.ts';
+import type { HarmKind } from './faults.ts';
+
+/**
+ * The disk reserve of every simulated node. It matters only under a heavy load, where disks report their free space.
+ */
+export const DISK_RESERVE_BYTES = 1_000_000;
+
+export interface HeavyLoad {
+  /** The number of client machines that also send large requests, with about a hundred keys each. */
+  readonly haulers: number;
+  /** How long one turn of a node's event loop takes. Work that needs many turns then delays other requests. */
+  readonly turnMs: number;
+  /** Multiplies the size of frames to clients, so that a few frames fill the send buffer of a client that stalls. */
+  readonly socketScale: number;
+  /** The free space that every disk reports; null if disks do not report it. */
+  readonly freeBytes: number | null;
+  readonly snapshotChunkBytes: number;
+}
+
+export const NOT_HEAVY: HeavyLoad = {
+  haulers: 0,
+  turnMs: 0,
+  socketScale: 1,
+  freeBytes: null,
+  snapshotChunkBytes: 2_048,
+};
+
+/** The kinds of faults that have an effect only under a heavy load. */
+export const HEAVY_KINDS: readonly HarmKind[] = ['deaf clients', 'short disk'];
+
+export function drawHeavyLoad(draws: RandomStream): HeavyLoad {
+  return {
+    haulers: draws.between(1, 2),
+    turnMs: draws.pick([0.02, 0.1, 0.5]),
+    socketScale: draws.pick([1, 512, 4_096]),
+    freeBytes: 2 * DISK_RESERVE_BYTES,
+    snapshotChunkBytes: draws.pick([256, 2_048]),
+  };
+}

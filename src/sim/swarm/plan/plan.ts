@@ -1,0 +1,52 @@
+/** Everything that a seed determines before a run. */
+import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
+import type { NodeLimits } from '../../../server/config/settings.ts';
+import type { CoreTuning } from '../../../server/contract/core-tuning.ts';
+import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';
+import type { Climate } from '../../network/weather.ts';
+import type { Fault } from './faults.ts';
+import type { HeavyLoad } from './heavy-load.ts';
+
+export interface Timing {
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMinMs: number;
+  readonly electionTimeoutMaxMs: number;
+}
+
+export interface Plan extends HeavyLoad {
+  readonly seed: number;
+  /** The number of nodes that found the cluster. */
+  readonly size: number;
+  /** The number of spare nodes, which can be added to the cluster during the run. */
+  readonly spares: number;
+  readonly timing: Timing;
+  /** The number of client machines. Each runs a few clients. */
+  readonly clients: number;
+  /** The number of watchers, each on its own machine. */
+  readonly watchers: number;
+  /** The number of machines with many clients that all send requests at once during a flood fault. */
+  readonly crowds: number;
+  /** Whether the run has clients that use a lock, and one client that tries to write without holding it. */
+  readonly locks: boolean;
+  readonly thinkMsMax: number;
+  readonly climate: Climate;
+  /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */
+  readonly coreTuning: Partial<CoreTuning>;
+  /** Size limits for pages of scans and for watch messages. Small limits force clients to reassemble split results. */
+  readonly pages: Partial<NodeLimits>;
+  /** Limits of sessions. With a low `sessionsMax`, some clients get no session. */
+  readonly sessionLimits: SessionLimits;
+  /** The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their logs. */
+  readonly snapshotLogBytes: number;
+  /** The consistency levels from which most reads draw theirs; if empty, all reads are linearizable or local. */
+  readonly readLevels: readonly WantedLevel[];
+  readonly rounds: readonly Round[];
+  readonly faults: readonly Fault[];
+}
+
+/** One part of a run: a fault phase until `calmFromMs`, then a fault-free phase in which the cluster must recover. */
+export interface Round {
+  readonly fromMs: number;
+  readonly calmFromMs: number;
+  readonly untilMs: number;
+}

@@ -1,0 +1,49 @@
+/** The settings of a plan's nodes, and the addresses of all hosts. */
+import type { NodeSettings } from '../../../server/config/settings.ts';
+import { DEFAULT_LIMITS } from '../../../wire/defaults.ts';
+import type { Hosts } from './blocked-pairs.ts';
+import { DISK_RESERVE_BYTES } from './heavy-load.ts';
+import type { Plan } from './plan.ts';
+
+const CLIENT_PORT = 7400;
+const PEER_PORT = 7401;
+/** History retention. It is so short that leaders compact the history several times in a run. */
+const HISTORY = { keptMs: 3_600_000, keptRevisions: 200 };
+/** The memory for values. It is so small that most values are in the scratch file most of the time. */
+const MEMORY_BUDGET_BYTES = 512;
+
+export function hostsOf({ size, spares, clients, watchers }: Plan): Hosts {
+  return {
+    nodes: Array.from({ length: size + spares }, (_, i) => `n${i + 1}`),
+    clients: Array.from({ length: clients }, (_, i) => `c${i + 1}`),
+    watchers: Array.from({ length: watchers }, (_, i) => `w${i + 1}`),
+  };
+}
+
+export function settingsOf(plan: Plan): readonly NodeSettings[] {
+  const { nodes } = hostsOf(plan);
+  const all = nodes.map((id) => ({ id, address: { host: id, port: PEER_PORT } }));
+  const founders = all.slice(0, plan.size);
+  return nodes.map((id, place) => ({
+    id,
+    dataDir: `/data/${id}`,
+    clusterName: 'simulated',
+    // A spare node gets all nodes as peers, because the leader that it must ask to join may be another spare node.
+    peers: place < plan.size ? founders : all,
+    join: place >= plan.size,
+    clientListen: { host: id, port: CLIENT_PORT },
+    peerListen: { host: id, port: PEER_PORT },
+    clientAdvertise: { host: id, port: CLIENT_PORT },
+    insecure: true,
+    ...plan.timing,
+    limits: { ...DEFAULT_LIMITS, ...plan.pages },
+    diskReserveBytes: DISK_RESERVE_BYTES,
+    memoryBytes: Infinity,
+    memoryBudgetBytes: MEMORY_BUDGET_BYTES,
+    history: HISTORY,
+    snapshotLogBytes: plan.snapshotLogBytes,
+    allowedOrigins: [],
+    allowedHosts: [],
+    logLevel: 'info',
+  }));
+}

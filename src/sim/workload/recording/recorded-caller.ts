@@ -1,0 +1,216 @@
+/**
+ * A client that records each request and its answer for the checkers. If the outcome of a write is unknown, the client
+ * asks the cluster to resolve it. If that fails too, the write is recorded as unknown, and the client continues under a
+ * new name.
+ *
+ *   sent ──► answered: recorded
+ *        └─► unknown ──► resolved ──► applied: recorded with its reply, or never applied
+ *                                 └─► no answer in time
+ */
+import type { Driver } from '../../../client/requests/driver.ts';
+import type { Answer } from '../../../client/engine/state/request.ts';
+import { sequenceOf } from '../../../client/requests/resolve.ts';
+import type { Reply } from '../../../kv/contract/operation.ts';
+import { isQueryResult } from '../../../kv/contract/query-kinds.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
+import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
+import { levelOf } from '../../../wire/messages/read-level.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
+import { LawBroken } from '../../laws/model/law.ts';
+import type { ClientOperation } from '../../linearizability/index.ts';
+import { textOf } from './call-text.ts';
+import type { Asked } from '../requests/operations.ts';
+
+export interface Recording {
+  readonly kernel: Kernel;
+  record(operation: ClientOperation): void;
+  nextCallId(): number;
+  note(line: () => string): void;
+  /** Counts a request that was refused with OVERLOADED. */
+  refused(): void;
+  /** Fails the run, because a client has got an answer or an error that a correct cluster never gives. */
+  broken(error: unknown): void;
+}
+
+interface Call {
+  readonly client: string;
+  readonly callId: number;
+  readonly callMs: number;
+}
+
+export class RecordedCaller {
+  readonly #name: string;
+  readonly #driver: Driver;
+  readonly #recording: Recording;
+  #lives = 0;
+  #open = 0;
+
+  constructor(name: string, driver: Driver, recording: Recording) {
+    this.#name = name;
+    this.#driver = driver;
+    this.#recording = recording;
+  }
+
+  /** The number of open requests: 0 or 1. */
+  get open(): number {
+    return this.#open;
+  }
+
+  /**
+   * Sends and records a request. Returns its answer, which may come from resolving an unknown outcome. Returns null if
+   * there was no answer or the request was not applied. Rejects if a law is broken.
+   */
+  async ask(asked: Asked, timeoutMs: number): Promise<Answer | null> {
+    const callId = this.#recording.nextCallId();
+    const callMs = this.#recording.kernel.now();
+    const call = { client: `${this.#name}.${this.#lives}`, callId, callMs };
+    this.#recording.note(() => `${call.client} asks ${callId}: ${textOf(asked)}, within ${timeoutMs} ms`);
+    this.#open += 1;
+    try {
+      return await this.#ask(asked, timeoutMs, call);
+    } finally {
+      this.#open -= 1;
+    }
+  }
+
+  async #ask(asked: Asked, timeoutMs: number, call: Call): Promise<Answer | null> {
+    const work =
+      asked.type === 'write'
+        ? ({ kind: 'write', operation: encodeOperation(asked.operation) } as const)
+        : ({ kind: 'read', level: asked.level, minRevision: asked.minRevision, query: asked.query } as const);
+    let answer: Answer;
+    try {
+      answer = await this.#driver.call(work, { timeoutMs, signal: undefined });
+    } catch (error) {
+      this.#checkDeadline(call, timeoutMs);
+      return await this.#failed(asked, call, error);
+    }
+    this.#checkDeadline(call, timeoutMs);
+    return this.#answered(asked, call, answer);
+  }
+
+  #checkDeadline({ client, callId, callMs }: Call, timeoutMs: number): void {
+    const nowMs = this.#recording.kernel.now();
+    const lateMs = nowMs - callMs - timeoutMs;
+    if (lateMs <= TIMER_MS) return;
+    const sentence = `${client} received the result of ${callId} ${lateMs} ms after its deadline`;
+    throw new LawBroken('every call ends by its deadline', null, nowMs, sentence);
+  }
+
+  #answered(asked: Asked, call: Call, answer: Answer): Answer | null {
+    const returnMs = this.#recording.kernel.now();
+    this.#recording.note(() => `${call.client} hears ${call.callId}: ${textOf(answer)}`);
+    if (asked.type === 'write' && answer.type === 'written') {
+      const output = answer.reply;
+      if (output.type === 'failure' && output.failure.code === 'SESSION_EXPIRED')
+        return this.#neverHeard(asked, call);
+      this.#checkCount(output);
+      this.#recording.record({ ...call, returnMs, ...asked, outcome: { type: 'ok', output } });
+    } else if (asked.type === 'read' && answer.type === 'answer' && isQueryResult(answer.result)) {
+      const { revision, level, result } = answer;
+      const output = { revision, level, result };
+      this.#checkBound(asked, answer.ageMs);
+      this.#recording.record({
+        ...call,
+        returnMs,
+        ...asked,
+        level: levelOf(asked.level),
+        outcome: { type: 'ok', output },
+      });
+    } else {
+      throw new Error(`a ${asked.type} was answered by ${answer.type}`);
+    }
+    return answer;
+  }
+
+  async #failed(asked: Asked, call: Call, error: unknown): Promise<Answer | null> {
+    if (!QuorateError.is(error)) throw error;
+    this.#recording.note(() => `${call.client} hears ${call.callId}: ${error.code}, ${error.outcome}`);
+    if (UNEXPECTED.has(error.code)) throw error;
+    if (error.code === 'OVERLOADED') this.#recording.refused();
+    if (error.outcome !== 'unknown' || asked.type !== 'write') return this.#didNotHappen(asked, call);
+    const { operation } = error.details;
+    if (operation === undefined) return this.#neverHeard(asked, call);
+    return await this.#resolve(asked, call, operation);
+  }
+
+  /** Asks the cluster for the outcome of a write that failed with an unknown outcome, and records the result. */
+  async #resolve(asked: Asked, call: Call, operation: string): Promise<Answer | null> {
+    const limits = { timeoutMs: RESOLVE_MS, signal: undefined };
+    const { session, sequence } = sequenceOf(operation);
+    const resolve = encodeOperation({ type: 'resolve', session, sequence });
+    const answer = await this.#driver
+      .call({ kind: 'repeat', operation: resolve }, limits)
+      .catch((error: unknown) => {
+        if (!QuorateError.is(error)) throw error;
+        return null;
+      });
+    if (answer?.type !== 'written') return this.#neverHeard(asked, call);
+    this.#recording.note(() => `${call.client} resolves ${call.callId}: ${textOf(answer.reply)}`);
+    this.#checkCount(answer.reply);
+    if (answer.reply.type !== 'resolve') return this.#neverHeard(asked, call);
+    this.#driver.resolved(session, sequence);
+    const { resolution } = answer.reply;
+    if (resolution.type === 'never') return this.#didNotHappen(asked, call);
+    return this.#answered(asked, call, { ...answer, reply: resolution.reply });
+  }
+
+  /**
+   * Throws if the cluster says that it has dropped the reply to this write. The SDK acknowledges a reply only when it
+   * no longer needs it, so a reply that the SDK still asks for must still be stored in the session.
+   */
+  #checkCount(reply: Reply): void {
+    if (reply.type !== 'failure' || !LET_GO.has(reply.failure.code)) return;
+    const sentence = `a client requests a reply that it has acknowledged: ${reply.failure.code}`;
+    throw new LawBroken(
+      'a reply is kept until its client has it',
+      null,
+      this.#recording.kernel.now(),
+      sentence,
+    );
+  }
+
+  #checkBound({ level }: Extract<Asked, { type: 'read' }>, ageMs: number): void {
+    if (typeof level === 'string' || (ageMs >= 0 && ageMs <= level.maxStalenessMs)) return;
+    const sentence = `a read that allowed ${level.maxStalenessMs} ms was answered with an age of ${ageMs}`;
+    throw new LawBroken('a bounded read keeps its bound', null, this.#recording.kernel.now(), sentence);
+  }
+
+  #didNotHappen(asked: Asked, call: Call): null {
+    const returnMs = this.#recording.kernel.now();
+    this.#recording.record({ ...call, returnMs, ...recorded(asked), outcome: { type: 'failed' } });
+    return null;
+  }
+
+  #neverHeard(asked: Asked, call: Call): null {
+    const returnMs = Number.POSITIVE_INFINITY;
+    this.#recording.record({ ...call, returnMs, ...recorded(asked), outcome: { type: 'unknown' } });
+    this.#lives += 1;
+    return null;
+  }
+}
+
+type Recorded =
+  | Extract<Asked, { type: 'write' }>
+  | (Omit<Extract<Asked, { type: 'read' }>, 'level'> & { readonly level: ReadLevel });
+
+/** Returns the request as the history stores it, without a staleness bound. `#checkBound` checks that bound instead. */
+function recorded(asked: Asked): Recorded {
+  return asked.type === 'read' ? { ...asked, level: levelOf(asked.level) } : asked;
+}
+
+export const RESOLVE_MS = 4_000;
+/** How late after its deadline a call may end: timers use whole milliseconds, but virtual times have fractions. */
+const TIMER_MS = 2;
+
+const LET_GO: ReadonlySet<string> = new Set(['SEQUENCE_ACKNOWLEDGED', 'RESOLVED_NEVER']);
+
+/** Errors that a working cluster never returns to a correct client, whatever the faults are. */
+const UNEXPECTED: ReadonlySet<string> = new Set([
+  'INTERNAL',
+  'FRAME_INVALID',
+  'INVALID_ARGUMENT',
+  'PROTOCOL_MISMATCH',
+  'WRONG_CLUSTER',
+]);

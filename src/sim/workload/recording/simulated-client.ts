@@ -1,0 +1,109 @@
+/**
+ * Runs the real SDK on a simulated client machine, with simulated sockets and timers. The machine itself never fails,
+ * but its connections do.
+ */
+import { Driver } from '../../../client/requests/driver.ts';
+import type { Platform, Socket, SocketEvents } from '../../../client/requests/platform.ts';
+import { callerAt } from '../../../wire/names/callers.ts';
+import { parseEndpoint } from '../../../wire/names/endpoints.ts';
+import type { ClientCaller } from '../../../kv/contract/caller.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
+import type { RandomStream } from '../../kernel/random.ts';
+import type { Network } from '../../network/network.ts';
+import type { HostProcess } from '../../network/host-process.ts';
+import type { SimulatedSocket } from '../../network/simulated-socket.ts';
+
+export interface ClientWorld {
+  readonly kernel: Kernel;
+  readonly network: Network;
+}
+
+export interface Reach {
+  readonly seeds: readonly string[];
+  readonly discover: boolean;
+  readonly sessions: boolean;
+  readonly sessionTtlMs: number;
+}
+
+type ClientTraits = Required<Pick<HostProcess, 'followsStream' | 'caller'>>;
+
+export class ClientMachine implements HostProcess {
+  readonly host: string;
+  readonly followsStream: boolean;
+  readonly caller: () => ClientCaller;
+  readonly #kernel: Kernel;
+
+  constructor(
+    host: string,
+    kernel: Kernel,
+    { followsStream = false, caller = () => callerAt(host) }: Partial<ClientTraits> = {},
+  ) {
+    this.host = host;
+    this.followsStream = followsStream;
+    this.caller = caller;
+    this.#kernel = kernel;
+  }
+
+  get isAlive(): boolean {
+    return true;
+  }
+
+  /** Runs a task at once. Any task of the SDK may settle a promise, so the kernel is told to run promise callbacks. */
+  run(task: () => void): void {
+    this.#kernel.promised();
+    try {
+      task();
+    } catch (error) {
+      this.#kernel.fail(error);
+    }
+  }
+}
+
+export function simulatedDriver(
+  machine: ClientMachine,
+  world: ClientWorld,
+  random: RandomStream,
+  { seeds, discover, sessions, sessionTtlMs }: Reach,
+): Driver {
+  return new Driver(simulatedPlatform(machine, world, random), {
+    seeds,
+    retry: true,
+    discover,
+    sessions,
+    sessionTtlMs,
+    clusterId: null,
+    clientName: machine.host,
+  });
+}
+
+function simulatedPlatform(
+  machine: ClientMachine,
+  { kernel, network }: ClientWorld,
+  random: RandomStream,
+): Platform {
+  return {
+    now: () => kernel.now(),
+    random: () => random.uint32() / 2 ** 32,
+    who: () => machine.host,
+    schedule: (delayMs, run) => kernel.schedule(delayMs, () => machine.run(run)),
+    endOfTurn: (run) => void kernel.schedule(0, () => machine.run(run)),
+    openSocket: (url, _subprotocol, events) =>
+      clientSocket(network.dial(machine, parseEndpoint(url.replace('ws://', ''))), events),
+  };
+}
+
+function clientSocket(socket: SimulatedSocket, events: SocketEvents): Socket {
+  let reason = 'the connection was closed';
+  socket.on('open', () => events.opened());
+  socket.on('message', (data) => {
+    if (data instanceof Uint8Array) events.frame(data);
+  });
+  socket.on('error', (error) => {
+    reason = error.message;
+  });
+  socket.on('close', () => events.closed(reason));
+  return {
+    send: (frame) => socket.send(frame),
+    close: () => socket.close(),
+  };
+}

@@ -1,0 +1,126 @@
+/**
+ * Checks the headers of a request before a port accepts it. Browsers send whatever a web page tells them to. So a
+ * request with an `Origin` is accepted only from listed origins (cross-site WebSocket hijacking), and one with an
+ * unknown `Host` is refused (DNS rebinding, where the page's own name points to this machine). Pure functions.
+ */
+import { isIP } from 'node:net';
+import type { IncomingHttpHeaders } from 'node:http';
+import type { ErrorCode } from '../../wire/errors.ts';
+
+export interface AdmissionRules {
+  readonly subprotocol: string;
+  /** The accepted values of the `Origin` header, exactly as browsers send them: `https://console.example.org`. */
+  readonly allowedOrigins: readonly string[];
+  /**
+   * The host names, without a port, that the `Host` header may contain. IP addresses and `localhost` are always
+   * allowed.
+   */
+  readonly allowedHosts: readonly string[];
+  /**
+   * Whether a lower-case host name is allowed although not in `allowedHosts`, such as a name in the node's certificate.
+   */
+  readonly isOwnHost?: (host: string) => boolean;
+  /** Whether pages of this origin may read, but neither write nor open a WebSocket. */
+  readonly mayRead?: (origin: string) => boolean;
+}
+
+export interface HttpRefusal {
+  readonly status: number;
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** Checks the headers of a plain HTTP request. Returns the refusal, or null if the request is accepted. */
+export function refuseRequest(
+  headers: IncomingHttpHeaders,
+  rules: AdmissionRules,
+  method = 'GET',
+): HttpRefusal | null {
+  const mayRead = method === 'GET' || method === 'OPTIONS' ? rules.mayRead : undefined;
+  return refuseHost(headers.host, rules) ?? refuseOrigin(headers, rules, mayRead) ?? refuseEmbedding(headers);
+}
+
+export function refuseUpgrade(headers: IncomingHttpHeaders, rules: AdmissionRules): HttpRefusal | null {
+  return refuseHost(headers.host, rules) ?? refuseOrigin(headers, rules) ?? refuseSubprotocol(headers, rules);
+}
+
+/**
+ * A request with two `Host` headers is refused, because a proxy and the node could use different ones (RFC 9112,
+ * section 3.2).
+ */
+export function refuseTwoHosts(rawHeaders: readonly string[]): HttpRefusal | null {
+  const hosts = rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
+  if (hosts.length < 2) return null;
+  return { status: 400, code: 'INVALID_ARGUMENT', message: 'a request has one Host header, not several' };
+}
+
+function refuseHost(header: string | undefined, rules: AdmissionRules): HttpRefusal | null {
+  // HTTP/1.0 allows a request without `Host`. Health checks of load balancers use that, but browsers never do.
+  if (header === undefined) return null;
+  const host = hostOf(header);
+  if (host !== null && (isIP(host) !== 0 || host === 'localhost' || allowsHost(rules, host))) return null;
+  const named = host === null || !/^[\w.-]{1,253}$/u.test(host) ? 'what the Host header names' : `"${host}"`;
+  return {
+    status: 403,
+    code: 'INVALID_ARGUMENT',
+    message: `${named} is neither an address nor an allowed host of this node; start it with that name in --allowed-hosts, or ask by address`,
+  };
+}
+
+function allowsHost(rules: AdmissionRules, host: string): boolean {
+  return (
+    rules.allowedHosts.some((allowed) => allowed.toLowerCase() === host) || rules.isOwnHost?.(host) === true
+  );
+}
+
+/**
+ * Returns the host of `a`, `a:1` or `[::1]:1`, without port and brackets and in lower case, or null if the header has
+ * another form.
+ */
+function hostOf(header: string): string | null {
+  const match = /^(?:\[([0-9a-f:.]+)\]|([^\s:/?#@[\]]+))(?::\d{1,5})?$/iu.exec(header);
+  return (match?.[1] ?? match?.[2])?.toLowerCase() ?? null;
+}
+
+function refuseOrigin(
+  headers: IncomingHttpHeaders,
+  { allowedOrigins }: AdmissionRules,
+  mayRead: AdmissionRules['mayRead'] = () => false,
+): HttpRefusal | null {
+  // Clients of WebSocket version 8, which ws still supports, send `Sec-WebSocket-Origin` instead of `Origin`.
+  const { origin: plain, 'sec-websocket-origin': old } = headers;
+  if (plain === undefined && old === undefined) return null;
+  const origins = [plain, old].flat().filter((each) => each !== undefined);
+  if (origins.every((origin) => allowedOrigins.includes(origin) || mayRead(origin))) return null;
+  return {
+    status: 403,
+    code: 'INVALID_ARGUMENT',
+    message: 'this Origin is not allowed; add it to the allowed origins if its pages may use this cluster',
+  };
+}
+
+/**
+ * Refuses requests that a foreign web page makes for an image, script or frame, which carry no `Origin`. The page could
+ * not read the answers, but it could keep the node making snapshots, and learn from errors which keys exist. Following
+ * a link is allowed.
+ */
+function refuseEmbedding(headers: IncomingHttpHeaders): HttpRefusal | null {
+  const site = headers['sec-fetch-site'];
+  const isForeign = site === 'cross-site' || site === 'same-site';
+  if (!isForeign || headers.origin !== undefined || headers['sec-fetch-dest'] === 'document') return null;
+  return {
+    status: 403,
+    code: 'INVALID_ARGUMENT',
+    message: 'pages of other origins may link to this node, but not embed its answers',
+  };
+}
+
+function refuseSubprotocol(headers: IncomingHttpHeaders, rules: AdmissionRules): HttpRefusal | null {
+  const offered = headers['sec-websocket-protocol']?.split(',').map((each) => each.trim()) ?? [];
+  if (offered.includes(rules.subprotocol)) return null;
+  return {
+    status: 400,
+    code: 'PROTOCOL_MISMATCH',
+    message: `this port needs the WebSocket subprotocol ${rules.subprotocol}`,
+  };
+}

@@ -1,0 +1,81 @@
+/**
+ * Limits the number of connections. A full port still accepts new ones and closes others for them. Otherwise a few
+ * hundred idle connections from one address could keep out all others, including health checks.
+ */
+import type { Socket } from 'node:net';
+import { networkOf } from '../../wire/names/networks.ts';
+import type { Clock } from '../sockets/clock.ts';
+
+interface Arrival {
+  readonly network: string;
+  readonly at: number;
+}
+
+export class ConnectionLimit {
+  readonly #max: number;
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #sureMs: number;
+  readonly #arrivals = new Map<Socket, Arrival>();
+  /** The connections from each remote network, oldest first. */
+  readonly #byNetwork = new Map<string, Set<Socket>>();
+
+  /**
+   * `max` is the connection limit. A connection younger than `sureMs` is closed only to admit one from a network with
+   * fewer connections. Otherwise, when hundreds of clients connect at once, each new connection would abort an
+   * unfinished handshake, and none would succeed.
+   */
+  constructor(max: number, clock: Pick<Clock, 'now'>, sureMs: number) {
+    this.#max = max;
+    this.#clock = clock;
+    this.#sureMs = sureMs;
+  }
+
+  get size(): number {
+    return this.#arrivals.size;
+  }
+
+  /**
+   * Counts a new connection. If the limit is exceeded, returns the connection to close: the oldest one of the network
+   * with the most connections, or the new one itself. Returns null while there is room.
+   */
+  take(socket: Socket): Socket | null {
+    if (this.#arrivals.has(socket)) return null;
+    const network = networkOf(socket.remoteAddress ?? '');
+    const neighbours = (this.#byNetwork.get(network) ?? new Set()).add(socket);
+    this.#arrivals.set(socket, { network, at: this.#clock.now() });
+    this.#byNetwork.set(network, neighbours);
+    if (this.size <= this.#max) return null;
+    const largest = this.#largest();
+    const [oldest = socket] = largest;
+    const isSure = neighbours.size === largest.size && this.#ageOf(oldest) < this.#sureMs;
+    const leaving = isSure ? socket : oldest;
+    this.free(leaving);
+    return leaving;
+  }
+
+  #ageOf(socket: Socket): number {
+    return this.#clock.now() - (this.#arrivals.get(socket)?.at ?? 0);
+  }
+
+  /** Stops counting the connection. Returns false if it was not counted. */
+  free(socket: Socket): boolean {
+    const network = this.#arrivals.get(socket)?.network;
+    if (network === undefined) return false;
+    this.#arrivals.delete(socket);
+    const neighbours = this.#byNetwork.get(network);
+    neighbours?.delete(socket);
+    if (neighbours?.size === 0) this.#byNetwork.delete(network);
+    return true;
+  }
+
+  /** Returns all counted connections, oldest first. */
+  all(): readonly Socket[] {
+    return [...this.#arrivals.keys()];
+  }
+
+  #largest(): ReadonlySet<Socket> {
+    let largest: ReadonlySet<Socket> = new Set();
+    for (const sockets of this.#byNetwork.values()) if (sockets.size > largest.size) largest = sockets;
+    return largest;
+  }
+}

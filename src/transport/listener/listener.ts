@@ -1,0 +1,365 @@
+/**
+ * A port of a node for HTTP requests and WebSocket connections. There is one for clients and one for nodes. The port
+ * limits the memory and file descriptors that unknown clients can use.
+ */
+import { createServer, STATUS_CODES } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Server as SecureServer } from 'node:https';
+import { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { type WebSocket, WebSocketServer } from 'ws';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { refuseRequest, refuseTwoHosts, refuseUpgrade } from './admission.ts';
+import type { HttpRefusal } from './admission.ts';
+import { systemClock } from '../sockets/clock.ts';
+import type { Clock } from '../sockets/clock.ts';
+import { bindError } from './bind-error.ts';
+import { serverTerms } from '../sockets/keys.ts';
+import type { Keys } from '../sockets/keys.ts';
+import { chooseProtocol, detach, sentAsHttp2 } from './http2-preface.ts';
+import { LISTENER_LIMITS } from './listener-options.ts';
+import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
+import { goOnInHttp, isForWebSocket, whenAnswered } from './other-upgrade.ts';
+import { OpenCalls } from './open-calls.ts';
+import { OpenSockets } from './open-sockets.ts';
+import { ConnectionLimit } from './connection-limit.ts';
+import { rawRefusal, sendRefusal } from './refusals.ts';
+import { createSecureServer } from './secure-server.ts';
+import { socketLimits } from '../sockets/socket-options.ts';
+import { tellUnfinished } from './partial-messages.ts';
+
+const CLOSE_BOUND_MS = 1_000;
+/**
+ * How long a new connection is protected from being closed to make room for another (connection-limit.ts). It is enough for a TLS
+ * handshake while about a hundred others are in progress.
+ */
+const SURE_MS = 1_000;
+/** Opens a port. Rejects with ADDRESS_IN_USE, or with CONFIG_INVALID if this process cannot listen on the address. */
+export async function listen(options: ListenerOptions): Promise<Listener> {
+  const listener = new Listener(options);
+  await listener.open();
+  return listener;
+}
+
+export class Listener {
+  readonly #options: ListenerOptions;
+  readonly #limits: ListenerLimits;
+  readonly #clock: Clock;
+  readonly #server: Server | SecureServer;
+  readonly #upgrader: WebSocketServer;
+  readonly #webSockets: OpenSockets;
+  /** Connections that have sent neither a request nor a first frame. */
+  readonly #silent: ConnectionLimit;
+  /** The HTTP connections that have sent a request, least recently used first. */
+  readonly #http: ConnectionLimit;
+  /** Connections with a request whose response is not fully sent. */
+  readonly #answering = new WeakMap<Duplex, ServerResponse>();
+  /** Responses whose end the next request of their connection waits for. */
+  readonly #awaited = new WeakSet<ServerResponse>();
+  readonly #calls: OpenCalls;
+  #address: Endpoint | null = null;
+  #displaced = 0;
+  #refused = 0;
+  #invalidRequests = 0;
+  #closing: Promise<void> | null = null;
+
+  constructor(options: ListenerOptions) {
+    this.#options = options;
+    this.#limits = { ...LISTENER_LIMITS, ...options.limits };
+    this.#clock = options.clock ?? systemClock;
+    this.#webSockets = new OpenSockets(this.#clock, this.#limits, options.refuse);
+    this.#silent = new ConnectionLimit(this.#limits.silentMax, this.#clock, SURE_MS);
+    this.#http = new ConnectionLimit(options.connectionsMax, this.#clock, 0);
+    this.#calls = new OpenCalls(this.#clock, (request) => options.refuse?.(request, 'answer') ?? null);
+    this.#upgrader = new WebSocketServer({
+      ...socketLimits(options.frameBytesMax),
+      noServer: true,
+      clientTracking: false,
+      handleProtocols: () => options.subprotocol,
+    });
+    this.#server = this.#createServer();
+  }
+
+  #createServer(): Server | SecureServer {
+    const { tls } = this.#options;
+    const { headerBytesMax, headersTimeoutMs, requestTimeoutMs } = this.#limits;
+    const options = {
+      maxHeaderSize: headerBytesMax,
+      headersTimeout: headersTimeoutMs,
+      // Limits the time for receiving a whole request. `#awaitBody` ends a request sooner if its body stalls.
+      requestTimeout: requestTimeoutMs,
+      // How often Node.js looks for requests that are too slow. The default is 30 s.
+      connectionsCheckingInterval: Math.ceil(headersTimeoutMs / 5),
+      noDelay: true,
+      // Versions of Node.js without this option emit `upgrade` for every protocol (other-upgrade.ts).
+      shouldUpgradeCallback: isForWebSocket,
+    };
+    const server =
+      tls === undefined
+        ? createServer(options)
+        : createSecureServer(
+            {
+              ...options,
+              ...serverTerms(tls.keys, tls.minVersion),
+              ...(this.#options.onHttp2 === undefined ? {} : { ALPNCallback: chooseProtocol }),
+            },
+            { clock: this.#clock, handshakeTimeoutMs: headersTimeoutMs },
+            {
+              secured: (socket, before) => {
+                if (this.#silent.free(before)) this.#arrived(socket);
+              },
+              http2: (socket) => this.#serveHttp2(socket),
+              failed: () => {
+                this.#invalidRequests += 1;
+              },
+            },
+          );
+    server.timeout = this.#limits.answerTimeoutMs;
+    server.on('connection', (socket: Socket) => {
+      // Count only new connections: other-upgrade.ts emits this event again for a connection that offered an upgrade.
+      if (socket.bytesRead === 0) this.#arrived(socket);
+    });
+    server.on('request', (request, response) => this.#request(request, response));
+    server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
+    server.on('clientError', (error, socket) => this.#notHttp(error, socket));
+    return server;
+  }
+
+  async open(): Promise<void> {
+    const { host, port } = this.#options;
+    await new Promise<void>((resolve, reject) => {
+      this.#server.once('error', (error) => reject(bindError({ host, port }, error)));
+      this.#server.listen({ host, port }, resolve);
+    });
+    const bound = this.#server.address();
+    if (bound === null || typeof bound === 'string') throw new Error('a bound TCP port has an address');
+    this.#address = { host: bound.address, port: bound.port };
+    // From now on errors come from accept(2), for example because there are no file descriptors left. Only that one
+    // connection is lost.
+    this.#server.removeAllListeners('error').on('error', () => {
+      this.#refused += 1;
+    });
+  }
+
+  /** Switches to new TLS keys for new connections, and closes open ones whose credentials are no longer accepted. */
+  renew(keys: Keys): void {
+    const { tls } = this.#options;
+    if (tls !== undefined && 'setSecureContext' in this.#server) {
+      this.#server.setSecureContext(serverTerms(keys, tls.minVersion));
+    }
+    for (const socket of this.#http.all()) {
+      const request = this.#answering.get(socket)?.req;
+      if (request !== undefined && this.#options.refuse?.(request, 'answer')) socket.destroy();
+    }
+    this.#webSockets.judgeAgain();
+    this.#calls.judgeAgain();
+  }
+
+  /** The address with the actual port. Available once the port is open, and still after it was closed. */
+  get address(): Endpoint {
+    if (this.#address === null) throw new Error('the listener is not open');
+    return this.#address;
+  }
+
+  stats(): ListenerStats {
+    return {
+      webSockets: this.#webSockets.size,
+      silent: this.#silent.size,
+      displaced: this.#displaced,
+      refused: this.#refused,
+      invalidRequests: this.#invalidRequests,
+      ...this.#webSockets.stats,
+    };
+  }
+
+  /** Accepts no more connections, closes all of them with a close frame, and ends those that remain after `boundMs`. */
+  close(boundMs: number = CLOSE_BOUND_MS): Promise<void> {
+    this.#closing ??= this.#close(boundMs);
+    return this.#closing;
+  }
+
+  async #close(boundMs: number): Promise<void> {
+    const closed = new Promise<void>((resolve) => {
+      this.#server.close(() => resolve());
+    });
+    this.#webSockets.sayGoodbye();
+    for (const socket of this.#silent.all()) socket.destroy();
+    const cancel = this.#clock.schedule(boundMs, () => {
+      this.#webSockets.cut();
+      this.#server.closeAllConnections();
+    });
+    await closed;
+    cancel();
+  }
+
+  #arrived(socket: Socket): void {
+    socket.once('close', () => {
+      this.#silent.free(socket);
+      this.#http.free(socket);
+    });
+    this.#place(socket, this.#silent);
+  }
+
+  #place(socket: Socket, places: ConnectionLimit): void {
+    const displaced = places.take(socket);
+    if (displaced === null) return;
+    this.#displaced += 1;
+    displaced.destroy();
+  }
+
+  #request(request: IncomingMessage, response: ServerResponse): void {
+    const before = this.#answering.get(request.socket);
+    // Over TLS, a client may have a response and send its next request before Node.js reports that response as sent.
+    if (before?.writableEnded === true && !this.#awaited.has(before)) {
+      this.#awaited.add(before);
+      return whenAnswered(request.socket, before, () => this.#request(request, response));
+    }
+    const refusal =
+      refuseTwoHosts(request.rawHeaders) ??
+      refuseRequest(request.headers, this.#options, request.method) ??
+      this.#notHere() ??
+      this.#options.refuse?.(request, 'answer') ??
+      this.#pipelined(request);
+    if (refusal === null) {
+      this.#answer(request, response);
+      return;
+    }
+    this.#refused += 1;
+    sendRefusal(response, refusal);
+  }
+
+  #answer(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    this.#answering.set(socket, response);
+    response.once('close', () => this.#answering.delete(socket));
+    this.#silent.free(socket);
+    this.#http.free(socket);
+    this.#place(socket, this.#http);
+    if (hasBody(request)) this.#awaitBody(request, response);
+    this.#options.onRequest?.(request, response);
+  }
+
+  /** Ends a request whose body makes no progress. `requestTimeoutMs` limits the whole request. */
+  #awaitBody(request: IncomingMessage, response: ServerResponse): void {
+    const { answerTimeoutMs, bodyTimeoutMs } = this.#limits;
+    const { socket } = request;
+    const stopped = (): void => {
+      socket.setTimeout(answerTimeoutMs);
+      if (request.complete) return;
+      this.#invalidRequests += 1;
+      if (response.headersSent) return void socket.destroy();
+      const message = `no part of the request's body has arrived for ${bodyTimeoutMs} ms`;
+      sendRefusal(response, { status: 408, code: 'TIMEOUT', message });
+    };
+    // Node.js calls this when nothing was received or sent for this long.
+    socket.setTimeout(bodyTimeoutMs);
+    response.once('timeout', stopped);
+    request.once('end', () => {
+      response.off('timeout', stopped);
+      socket.setTimeout(answerTimeoutMs);
+    });
+  }
+
+  #notHere(): HttpRefusal | null {
+    if (this.#options.onRequest !== undefined) return null;
+    const message = `this port speaks ${this.#options.subprotocol} over WebSocket only`;
+    return { status: 426, code: 'PROTOCOL_MISMATCH', message };
+  }
+
+  /**
+   * Pipelined requests are refused. Their responses are created at once but sent one after another, so a client that
+   * reads none could make hundreds of them wait in memory.
+   */
+  #pipelined({ socket }: IncomingMessage): HttpRefusal | null {
+    if (!this.#answering.has(socket)) return null;
+    const message = 'send one request at a time on a connection: the previous one is not answered yet';
+    return { status: 429, code: 'OVERLOADED', message };
+  }
+
+  #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    if (!isForWebSocket(request)) {
+      return whenAnswered(socket, this.#answering.get(socket), () => {
+        goOnInHttp(this.#server, request, socket, head);
+      });
+    }
+    const refusal =
+      refuseTwoHosts(request.rawHeaders) ??
+      refuseUpgrade(request.headers, this.#options) ??
+      this.#options.refuse?.(request, 'webSocket') ??
+      this.#full();
+    if (refusal === null) {
+      this.#upgrader.handleUpgrade(request, socket, head, (webSocket) => this.#opened(webSocket, request));
+      return;
+    }
+    this.#refused += 1;
+    // Accept a browser's WebSocket and close it with the reason: a page can read a close reason, but not the HTTP
+    // status of a refused upgrade.
+    if (refusal.status === 401 && request.headers.origin !== undefined) {
+      return this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
+        this.#webSockets.turnOut(webSocket, refusal),
+      );
+    }
+    socket.on('error', () => socket.destroy());
+    socket.once('finish', () => socket.destroy());
+    socket.end(rawRefusal(refusal));
+  }
+
+  #full(): HttpRefusal | null {
+    if (this.#closing === null && this.#webSockets.size < this.#options.connectionsMax) return null;
+    const message = `this node has ${this.#options.connectionsMax} connections, its limit (connectionsMax); use another node`;
+    return { status: 503, code: 'OVERLOADED', message };
+  }
+
+  #opened(webSocket: WebSocket, request: IncomingMessage): void {
+    const { socket } = request;
+    if (this.#http.free(socket)) this.#place(socket, this.#silent);
+    this.#webSockets.add(webSocket, request, () => this.#silent.free(socket));
+    tellUnfinished(webSocket, socket);
+    this.#options.onConnection(webSocket, request);
+  }
+
+  #refusalOf(request: AnyRequest): HttpRefusal | null {
+    const refusal =
+      refuseRequest(request.headers, this.#options, request.method) ??
+      this.#options.refuse?.(request, 'answer') ??
+      null;
+    if (refusal !== null) this.#refused += 1;
+    return refusal;
+  }
+
+  #serveHttp2(socket: Socket): void {
+    this.#silent.free(socket);
+    this.#place(socket, this.#http);
+    this.#options.onHttp2?.(socket, {
+      refusalOf: (request) => this.#refusalOf(request),
+      follow: (request, end) => this.#calls.add(request, end),
+    });
+  }
+
+  #notHttp(error: Error, socket: Duplex): void {
+    const sent = sentAsHttp2(error);
+    if (this.#options.onHttp2 !== undefined && sent !== null && socket instanceof Socket) {
+      detach(socket, sent);
+      socket.once('close', () => this.#http.free(socket));
+      return this.#serveHttp2(socket);
+    }
+    this.#invalidRequests += 1;
+    if (!socket.writable) {
+      socket.destroy();
+      return;
+    }
+    const status = 'code' in error ? (PARSER_STATUS[String(error.code)] ?? 400) : 400;
+    const message = STATUS_CODES[status] ?? 'Bad Request';
+    socket.once('finish', () => socket.destroy());
+    socket.end(rawRefusal({ status, code: status === 408 ? 'TIMEOUT' : 'FRAME_INVALID', message }));
+  }
+}
+
+function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+}
+
+const PARSER_STATUS: Readonly<Record<string, number>> = {
+  HPE_HEADER_OVERFLOW: 431,
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+};

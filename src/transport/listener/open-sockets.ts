@@ -1,0 +1,94 @@
+/** The open WebSockets of a port. */
+import type { IncomingMessage } from 'node:http';
+import type { WebSocket } from 'ws';
+import type { HttpRefusal } from './admission.ts';
+import type { Clock } from '../sockets/clock.ts';
+import { inTurns } from '../sockets/in-turns.ts';
+import type { ListenerLimits, ListenerOptions } from './listener-options.ts';
+import { turnOut } from './refusals.ts';
+import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/socket-options.ts';
+
+/** How long a refused client has to read the close frame before its socket is destroyed. */
+const FAREWELL_MS = 1_000;
+
+export class OpenSockets {
+  readonly #clock: Clock;
+  readonly #limits: ListenerLimits;
+  readonly #refuse: ListenerOptions['refuse'];
+  /** Each open WebSocket with its upgrade request, kept for rechecking credentials; null if the port checks none. */
+  readonly #sockets = new Map<WebSocket, IncomingMessage | null>();
+  #invalidFrames = 0;
+  #firstFrameTimeouts = 0;
+
+  constructor(clock: Clock, limits: ListenerLimits, refuse: ListenerOptions['refuse']) {
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#refuse = refuse;
+  }
+
+  get size(): number {
+    return this.#sockets.size;
+  }
+
+  get stats(): { readonly invalidFrames: number; readonly firstFrameTimeouts: number } {
+    return { invalidFrames: this.#invalidFrames, firstFrameTimeouts: this.#firstFrameTimeouts };
+  }
+
+  /** Tracks a new WebSocket and starts its timeouts. `heard` is called when its first message arrives. */
+  add(webSocket: WebSocket, request: IncomingMessage, heard: () => void): void {
+    this.#sockets.set(webSocket, this.#refuse === undefined ? null : request);
+    // Disconnect a client that has stopped reading. This uses the socket's idle timeout, because only Node.js knows
+    // whether part of a frame was sent.
+    request.socket.setTimeout(this.#limits.answerTimeoutMs, () => {
+      if (webSocket.bufferedAmount > 0) webSocket.terminate();
+    });
+    const cancel = this.#clock.schedule(this.#limits.firstFrameTimeoutMs, () => {
+      this.#firstFrameTimeouts += 1;
+      closeWith(webSocket, CLOSE_POLICY, 'the client sent no message in time');
+      this.#cutAfter(webSocket, this.#limits.firstFrameTimeoutMs);
+    });
+    webSocket.once('message', () => {
+      cancel();
+      heard();
+    });
+    webSocket.once('close', () => {
+      cancel();
+      this.#sockets.delete(webSocket);
+    });
+    // ws itself closes a connection that violates the protocol (1002, 1008, 1009). Without a listener it would throw.
+    webSocket.on('error', (error) => {
+      if ('code' in error && String(error.code).startsWith('WS_ERR_')) this.#invalidFrames += 1;
+    });
+  }
+
+  /** Rechecks the credentials of all WebSockets, and closes those that are no longer accepted. */
+  judgeAgain(): void {
+    inTurns(this.#clock, [...this.#sockets], ([webSocket, request]) => {
+      const refusal = request === null ? null : this.#refuse?.(request, 'webSocket');
+      if (refusal) this.turnOut(webSocket, refusal);
+    });
+  }
+
+  /**
+   * Closes a WebSocket with the reason for the refusal. Further messages are ignored, because the client may keep
+   * sending and never confirm the close.
+   */
+  turnOut(webSocket: WebSocket, refusal: HttpRefusal): void {
+    webSocket.removeAllListeners('message');
+    turnOut(webSocket, refusal);
+    this.#cutAfter(webSocket, FAREWELL_MS);
+  }
+
+  sayGoodbye(): void {
+    for (const socket of this.#sockets.keys()) closeWith(socket, CLOSE_GOING_AWAY, 'the node is stopping');
+  }
+
+  cut(): void {
+    for (const socket of this.#sockets.keys()) socket.terminate();
+  }
+
+  #cutAfter(webSocket: WebSocket, delayMs: number): void {
+    const cancel = this.#clock.schedule(delayMs, () => webSocket.terminate());
+    webSocket.once('close', cancel);
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * An HTTP server with TLS. Node.js reports a connection twice, when it is opened and when TLS is established, without
+ * saying that both are the same. They are matched by their remote address and port.
+ */
+import { createServer } from 'node:https';
+import type { Server, ServerOptions } from 'node:https';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { Cancel, Clock } from '../sockets/clock.ts';
+import { rawRefusal } from './refusals.ts';
+
+interface Handshake {
+  readonly socket: Socket;
+  readonly cancel: Cancel;
+}
+
+export interface SecureServerEvents {
+  /** Called after the TLS handshake. `before` is the underlying TCP socket from the server's `connection` event. */
+  secured(socket: TLSSocket, before: Socket): void;
+  /** The client has chosen HTTP/2 (ALPN). Called after `secured`. */
+  http2(socket: TLSSocket): void;
+  /** Called when a TLS handshake has failed. The connection is closed or about to be. */
+  failed(error: Error): void;
+}
+
+/**
+ * Creates an HTTPS server that asks every client for a certificate, but also accepts clients without a valid one. Use
+ * `certificateOf` to see what a client presented.
+ */
+export function createSecureServer(
+  options: ServerOptions,
+  { clock, handshakeTimeoutMs }: { readonly clock: Clock; readonly handshakeTimeoutMs: number },
+  events: SecureServerEvents,
+): Server {
+  const handshakes = new Map<string, Handshake>();
+  const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false });
+  const speakHttp = server.listeners('secureConnection');
+  server.removeAllListeners('secureConnection');
+  const ended = (socket: Socket): Socket | null => {
+    const handshake = handshakes.get(originOf(socket));
+    handshake?.cancel();
+    handshakes.delete(originOf(socket));
+    return handshake?.socket ?? null;
+  };
+  server.on('connection', (socket: Socket) => {
+    const origin = originOf(socket);
+    // The handshake timeout runs from the start of the connection, and is not extended when data arrives.
+    const cancel = clock.schedule(handshakeTimeoutMs, () => socket.destroy());
+    handshakes.set(origin, { socket, cancel });
+    // Ignore errors on the TCP socket, because the TLS layer reports them too.
+    socket.on('error', () => {});
+    socket.once('close', () => {
+      cancel();
+      if (handshakes.get(origin)?.socket === socket) handshakes.delete(origin);
+    });
+  });
+  server.on('secureConnection', (socket) => {
+    // Keep HTTP/2 connections away from Node's HTTP/1.1 server, which would consume their data.
+    if (socket.alpnProtocol !== 'h2') for (const speak of speakHttp) speak.call(server, socket);
+    const before = ended(socket);
+    if (before !== null) events.secured(socket, before);
+    if (socket.alpnProtocol === 'h2') events.http2(socket);
+  });
+  server.on('tlsClientError', (error, socket) => {
+    const before = ended(socket);
+    if ('code' in error && error.code === 'ERR_SSL_HTTP_REQUEST') before?.end(SPEAK_TLS);
+    events.failed(error);
+  });
+  return server;
+}
+
+function originOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`;
+}
+
+/** A client without TLS gets this answer (RFC 2817, section 4.2) instead of a closed connection without a reason. */
+const SPEAK_TLS = rawRefusal({
+  status: 426,
+  code: 'PROTOCOL_MISMATCH',
+  message: 'this port speaks TLS: dial it with quorates:// or https://',
+});

@@ -1,0 +1,168 @@
+/**
+ * Connects to one node, and tries again until the connection is accepted. If the node has several addresses, they are
+ * tried in turn. TCP, TLS and WebSocket need a round trip each, whose duration is unknown. So an attempt without
+ * progress is not abandoned. Another one begins in parallel, and the first that succeeds is used.
+ *
+ *   a SYN packet was lost      the new attempt sends another one at once; TCP would wait for a second
+ *   a round trip of 500 ms     the second attempt has begun when the first succeeds
+ */
+import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { tlsFailure } from '../../wire/tls-failures.ts';
+import type { Cancel, Clock } from '../sockets/clock.ts';
+import type { DialledSocket, DialPeer } from '../sockets/frame-socket.ts';
+import type { LinkTuning } from './link-tuning.ts';
+
+export interface DiallerOptions {
+  /** The id of the node to connect to. */
+  readonly id: string;
+  readonly frameBytesMax: number;
+  readonly tuning: LinkTuning;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly dial: DialPeer;
+}
+
+export interface DiallerHandlers {
+  /**
+   * Called when the WebSocket is open. `roundTripMs` is how long the last handshake step took, about one round trip.
+   */
+  onOpen(socket: DialledSocket, roundTripMs: number): void;
+  /** Called when something answers at the address, but not as the expected node's peer port would. */
+  onForeign(address: Endpoint, reason: string): void;
+}
+
+type State =
+  | { readonly name: 'stopped' }
+  /** Not connected yet. `cancel` stops the timer that leads to the next attempt. */
+  | { readonly name: 'trying'; readonly cancel: Cancel }
+  /** The open socket was passed to `onOpen`. No further attempt is made until `redial` is called. */
+  | { readonly name: 'connected'; readonly address: Endpoint };
+
+export class Dialler {
+  readonly #options: DiallerOptions;
+  readonly #handlers: DiallerHandlers;
+  #addresses: readonly Endpoint[];
+  /** The sockets of the connection attempts in progress, oldest first. */
+  readonly #underWay = new Set<DialledSocket>();
+  #state: State = { name: 'stopped' };
+  #failures = 0;
+  #attempts = 0;
+
+  constructor(options: DiallerOptions, addresses: readonly Endpoint[], handlers: DiallerHandlers) {
+    this.#options = options;
+    this.#addresses = addresses;
+    this.#handlers = handlers;
+  }
+
+  get attempts(): number {
+    return this.#attempts;
+  }
+
+  /** The address at which the node was reached; null while there is no open socket. */
+  get reachedAt(): Endpoint | null {
+    return this.#state.name === 'connected' ? this.#state.address : null;
+  }
+
+  /** Replaces the node's addresses, from the next connection attempt on. */
+  set addresses(addresses: readonly Endpoint[]) {
+    this.#addresses = addresses;
+  }
+
+  start(): void {
+    if (this.#state.name === 'stopped') this.#dial();
+  }
+
+  stop(): void {
+    this.#become({ name: 'stopped' });
+    this.#abandon(0);
+  }
+
+  /** Resets the backoff. Call this when the peer has accepted the connection. */
+  succeeded(): void {
+    this.#failures = 0;
+  }
+
+  /** Connects again after a backoff. Call this when the socket that was passed to `onOpen` has closed. */
+  redial(): void {
+    if (this.#state.name === 'connected') this.#wait();
+  }
+
+  #dial(): void {
+    const address = this.#addresses[this.#attempts % this.#addresses.length];
+    // Retry later if no address is known yet: the peer has to report it first (server/cluster/moved-members.ts).
+    if (address === undefined) return this.#wait();
+    this.#attempts += 1;
+    const { id, frameBytesMax, tuning, clock } = this.#options;
+    const socket = this.#options.dial(address, frameBytesMax, id);
+    let stepSince = clock.now();
+    this.#underWay.add(socket);
+    this.#abandon(tuning.dialsAtOnceMax);
+    this.#awaitHeadway();
+    socket.on('connected', () => {
+      stepSince = clock.now();
+      if (this.#underWay.has(socket)) this.#awaitHeadway();
+    });
+    // A 5xx status comes from a node that is full or stopping, so only other statuses are reported as a foreign server.
+    socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) =>
+      this.#failed(socket, address, statusCode < 500 ? `HTTP status ${statusCode}, ${statusMessage}` : null),
+    );
+    socket.on('error', (error) => this.#failed(socket, address, foreignness(error)));
+    socket.on('close', () => this.#failed(socket, address, null));
+    socket.on('open', () => {
+      if (!this.#underWay.delete(socket)) return;
+      this.#become({ name: 'connected', address });
+      this.#abandon(0);
+      this.#handlers.onOpen(socket, clock.now() - stepSince);
+    });
+  }
+
+  #failed(socket: DialledSocket, address: Endpoint, foreign: string | null): void {
+    const isNewest = [...this.#underWay].at(-1) === socket;
+    if (!this.#underWay.delete(socket)) return;
+    socket.terminate();
+    if (foreign !== null) this.#handlers.onForeign(address, foreign);
+    if (isNewest) this.#wait();
+  }
+
+  /** Aborts the oldest connection attempts, until at most `leaving` of them remain. */
+  #abandon(leaving: number): void {
+    for (const socket of this.#underWay) {
+      if (this.#underWay.size <= leaving) return;
+      this.#underWay.delete(socket);
+      socket.terminate();
+    }
+  }
+
+  #awaitHeadway(): void {
+    this.#after(this.#options.tuning.dialTimeoutMs, () => this.#wait());
+  }
+
+  #wait(): void {
+    const { backoffMinMs, backoffMaxMs } = this.#options.tuning;
+    const pauseMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#failures);
+    this.#failures = Math.min(this.#failures + 1, 16);
+    // Up to half of the pause is random, so that nodes that lost each other at the same time do not try again at the
+    // same time.
+    this.#after(pauseMs * (0.5 + this.#options.random() / 2), () => this.#dial());
+  }
+
+  #after(delayMs: number, next: () => void): void {
+    this.#become({ name: 'trying', cancel: this.#options.clock.schedule(delayMs, next) });
+  }
+
+  #become(state: State): void {
+    if (this.#state.name === 'trying') this.#state.cancel();
+    this.#state = state;
+  }
+}
+
+/**
+ * Returns the error's message if it shows that the wrong server answered: a TLS failure, or an error of ws (no code) or
+ * of the HTTP parser (HPE_…). Returns null for system errors such as ECONNREFUSED, which only mean that the network or
+ * the node is down.
+ */
+function foreignness(error: Error): string | null {
+  const failure = tlsFailure(error);
+  if (failure !== null) return failure.message;
+  return 'code' in error && !String(error.code).startsWith('HPE_') ? null : error.message;
+}

@@ -1,0 +1,150 @@
+/**
+ * Collects the messages for one peer until the turn ends, and divides them into frames. Pure functions.
+ *
+ *   waiting = in the outbox + not yet accepted by the kernel
+ *
+ *   | waiting               | raft append with entries | other raft messages | everything else                       |
+ *   |-----------------------|--------------------------|---------------------|---------------------------------------|
+ *   | up to the soft limit  | queued                   | queued              | queued                                |
+ *   | up to the hard limit  | dropped                  | queued              | queued                                |
+ *   | above                 | dropped                  | dropped             | not possible: the connection must end |
+ *
+ * Raft retransmits lost messages, so Raft messages may be dropped, large ones first. Heartbeats and votes still get
+ * through a slow connection. For all other messages the sender relies on their arrival, or on being told that the
+ * connection ended.
+ */
+import type { Message } from '../../raft/contract/message.ts';
+import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
+
+export interface OutboxLimits {
+  /** Messages are packed into frames of at most this size. A larger message has its own frame. */
+  readonly frameBytesTarget: number;
+  readonly bufferedBytesSoft: number;
+  readonly bufferedBytesHard: number;
+}
+
+export type Queued = 'queued' | 'dropped' | 'overflow';
+
+export class Outbox {
+  readonly #limits: OutboxLimits;
+  #messages: PeerMessage[] = [];
+  #sizes: number[] = [];
+  #bytes = 0;
+
+  constructor(limits: OutboxLimits) {
+    this.#limits = limits;
+  }
+
+  /** The estimated encoded size of the queued messages. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /**
+   * Queues the message unless the backlog is too large. `inSocket` is the number of bytes in the socket's send buffer
+   * that the kernel has not accepted yet.
+   */
+  push(message: PeerMessage, inSocket: number): Queued {
+    const waiting = this.#bytes + inSocket;
+    if (waiting > this.#limits.bufferedBytesHard) return message.type === 'raft' ? 'dropped' : 'overflow';
+    if (waiting > this.#limits.bufferedBytesSoft && isBulk(message)) return 'dropped';
+    const bytes = estimatedBytes(message);
+    this.#messages.push(message);
+    this.#sizes.push(bytes);
+    this.#bytes += bytes;
+    return 'queued';
+  }
+
+  /** Returns all messages in order, grouped into frames. */
+  take(): readonly (readonly PeerMessage[])[] {
+    const [messages, sizes] = [this.#messages, this.#sizes];
+    const whole = this.#bytes <= this.#limits.frameBytesTarget;
+    this.#messages = [];
+    this.#sizes = [];
+    this.#bytes = 0;
+    if (messages.length === 0) return [];
+    return whole ? [messages] : split(messages, sizes, this.#limits.frameBytesTarget);
+  }
+}
+
+function split(
+  messages: readonly PeerMessage[],
+  sizes: readonly number[],
+  bytesTarget: number,
+): readonly (readonly PeerMessage[])[] {
+  const frames: PeerMessage[][] = [];
+  let open: PeerMessage[] = [];
+  let openBytes = 0;
+  messages.forEach((message, place) => {
+    const bytes = sizes[place] ?? 0;
+    if (open.length > 0 && openBytes + bytes > bytesTarget) {
+      frames.push(open);
+      open = [];
+      openBytes = 0;
+    }
+    open.push(message);
+    openBytes += bytes;
+  });
+  return [...frames, open];
+}
+
+/** An upper estimate for everything in a message except its large byte fields. */
+const HEAD_BYTES = 128;
+const ENTRY_HEAD_BYTES = 32;
+const REQUEST_HEAD_BYTES = 32;
+const RESULT_BYTES = 64;
+const CHUNK_CRC_BYTES = 5;
+
+export function estimatedBytes(message: PeerMessage): number {
+  switch (message.type) {
+    case 'piece':
+      return HEAD_BYTES + message.bytes.length;
+    case 'part':
+      return HEAD_BYTES + (message.bytes?.length ?? 0);
+    case 'snapshot':
+      return HEAD_BYTES + CHUNK_CRC_BYTES * (message.manifest?.chunks.length ?? 0);
+    case 'raft':
+      return HEAD_BYTES + entryBytes(message.message);
+    case 'forward':
+      return message.requests.reduce(
+        (sum, { operation }) => sum + REQUEST_HEAD_BYTES + operation.length,
+        HEAD_BYTES,
+      );
+    case 'forwarded':
+      return message.results.reduce(
+        (sum, result) => sum + RESULT_BYTES + (result.accepted ? 0 : result.message.length),
+        HEAD_BYTES,
+      );
+    case 'admitted':
+      return HEAD_BYTES + (message.membership.roster?.length ?? 0) * RESULT_BYTES;
+    case 'genesis':
+      return HEAD_BYTES + message.genesis.voters.length * RESULT_BYTES;
+    case 'hello':
+    case 'refuse':
+    case 'readIndex':
+    case 'readIndexReply':
+    case 'space':
+    case 'ping':
+    case 'arriving':
+    case 'snapshotWanted':
+    case 'partWanted':
+    case 'placeWanted':
+    case 'durableWrites':
+    case 'rememberedWrites':
+    case 'stateDigest':
+    case 'youForgot':
+      return HEAD_BYTES;
+  }
+}
+
+function entryBytes(message: Message): number {
+  if (message.type !== 'append' && message.type !== 'pullReply') return 0;
+  return message.entries.reduce(
+    (sum, entry) => sum + ENTRY_HEAD_BYTES + (entry.kind === 'command' ? entry.data.length : 0),
+    0,
+  );
+}
+
+function isBulk(message: PeerMessage): boolean {
+  return message.type === 'raft' && entryBytes(message.message) > 0;
+}

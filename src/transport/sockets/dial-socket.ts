@@ -1,0 +1,29 @@
+/** Connects to another node over WebSocket. */
+import type { ConnectionOptions } from 'node:tls';
+import { WebSocket } from 'ws';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
+import type { DialledSocket, DialPeer } from './frame-socket.ts';
+import { socketLimits, zeroMask } from './socket-options.ts';
+
+export const dialWebSocket: DialPeer = (address, frameBytesMax) => dial('ws', address, frameBytesMax, {});
+
+/** Opens a WebSocket to a peer port. The `tls` options apply only to the scheme `wss`. */
+export function dial(
+  scheme: 'ws' | 'wss',
+  address: Endpoint,
+  frameBytesMax: number,
+  tls: ConnectionOptions,
+): DialledSocket {
+  return new WebSocket(`${scheme}://${formatEndpoint(address)}/`, PEER_SUBPROTOCOL, {
+    ...tls,
+    ...socketLimits(frameBytesMax),
+    generateMask: zeroMask,
+    finishRequest: (request, socket) => {
+      const advanced = (): void => void socket.emit('connected');
+      request.once('socket', (tcp) => void tcp.once('connect', advanced).once('secureConnect', advanced));
+      request.end();
+    },
+  });
+}

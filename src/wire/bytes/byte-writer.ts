@@ -1,0 +1,92 @@
+import type { Bytes } from '../../kv/contract/operation.ts';
+import { allocate } from './allocate.ts';
+import { QuorateError } from '../errors.ts';
+import { setUint53, UINT53_BYTES } from './uint53.ts';
+
+const UINT16_MAX = 0xffff;
+const USUAL_BYTES = 64;
+
+/** Writes the fields of an operation from front to back, in the format that `ByteReader` reads. */
+export class ByteWriter {
+  #bytes: Uint8Array;
+  #at = 0;
+
+  /** `bytes` is the initial buffer size. Pass the final size if it is known, to avoid copying when the buffer grows. */
+  constructor(bytes: number = USUAL_BYTES) {
+    this.#bytes = allocate(bytes);
+  }
+
+  /** Returns everything that was written. */
+  get bytes(): Uint8Array {
+    return this.#at === this.#bytes.length ? this.#bytes : this.#bytes.subarray(0, this.#at);
+  }
+
+  byte(value: number): void {
+    const at = this.#take(1);
+    this.#bytes[at] = value;
+  }
+
+  length16(value: number): void {
+    if (value > UINT16_MAX) throw new QuorateError('TOO_MANY_OPERATIONS', `a list of ${value}`);
+    this.byte(value >>> 8);
+    this.byte(value);
+  }
+
+  uint53(value: number): void {
+    if (!Number.isSafeInteger(value) || value < 0) {
+      throw new QuorateError('INVALID_ARGUMENT', `${value} is no whole number from 0 to 2^53 - 1`);
+    }
+    const at = this.#take(UINT53_BYTES);
+    setUint53(this.#view(), at, value);
+  }
+
+  /** Writes a signed 64-bit integer. Throws if the value does not fit, because it would silently wrap around. */
+  int64(value: bigint): void {
+    if (BigInt.asIntN(64, value) !== value) {
+      throw new QuorateError('INVALID_ARGUMENT', `${value} does not fit in 64 bits`);
+    }
+    const at = this.#take(8);
+    this.#view().setBigInt64(at, value);
+  }
+
+  key(key: Bytes): void {
+    const { length } = key;
+    if (length > UINT16_MAX) {
+      const details = { limit: UINT16_MAX, actual: length };
+      throw new QuorateError('KEY_TOO_LARGE', `a key of ${length} bytes`, { details });
+    }
+    this.length16(length);
+    this.#append(key);
+  }
+
+  value(value: Bytes): void {
+    const { length } = value;
+    this.byte(length >>> 24);
+    this.byte(length >>> 16);
+    this.byte(length >>> 8);
+    this.byte(length);
+    this.#append(value);
+  }
+
+  #append(bytes: Bytes): void {
+    const at = this.#take(bytes.length);
+    this.#bytes.set(bytes, at);
+  }
+
+  /** Reserves `count` bytes and returns their offset. May replace `#bytes` with a larger buffer. */
+  #take(count: number): number {
+    const at = this.#at;
+    this.#at = at + count;
+    if (this.#at > this.#bytes.length) {
+      const written = this.#bytes;
+      this.#bytes = allocate(2 * this.#at);
+      this.#bytes.set(written);
+    }
+    return at;
+  }
+
+  /** Returns a DataView of the buffer. It is created on demand, because a simple put does not need one. */
+  #view(): DataView {
+    return new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.byteLength);
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * A frame is a list of messages in MessagePack. A message is a list (a tuple) that begins with its type. Received
+ * frames are checked against the shape of each message and the limits.
+ */
+import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
+import { allocate } from '../bytes/allocate.ts';
+import { Malformed } from './shape.ts';
+import type { Shape } from './shape.ts';
+import { Flaw, WireReader } from './wire-reader.ts';
+
+export type Result<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly reason: string };
+
+export interface FrameLimits {
+  readonly frameBytesMax: number;
+  /** The limit for the elements of all lists together. By default it is the number of bytes in the frame. */
+  readonly elementsMax?: number;
+}
+
+const packr = new Packr({ useRecords: false, useToJSON: false });
+
+/** Size of the buffer that msgpackr reuses for encoding frames, in bytes. It grows for a larger frame. */
+const MEMORY_BYTES = 64 * 1024;
+
+export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Array {
+  const packed = packr.pack(
+    messages.map((message) => shape.toWire(message)),
+    RESET_BUFFER_MODE,
+  );
+  // Replace msgpackr's buffer if it has grown. It can be four times the frame's size, and msgpackr would keep it.
+  if (packed.buffer.byteLength > MEMORY_BYTES) packr.useBuffer(allocate(MEMORY_BYTES));
+  const frame = allocate(packed.length);
+  frame.set(packed);
+  return frame;
+}
+
+/** Decodes all messages of a frame. One invalid message fails the whole frame: its sender is faulty or hostile. */
+export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: FrameLimits): Result<T[]> {
+  return resultOf(() => {
+    const { reader, count } = beginFrame(frame, limits);
+    const messages: T[] = [];
+    while (messages.length < count) messages.push(shape.read(reader));
+    reader.end();
+    return messages;
+  });
+}
+
+/** Checks a frame's size and reads its number of messages. Throws `Flaw` or `Malformed`; call it within `resultOf`. */
+export function beginFrame(
+  frame: Uint8Array,
+  { frameBytesMax, elementsMax = frame.length }: FrameLimits,
+): { readonly reader: WireReader; readonly count: number } {
+  if (frame.length > frameBytesMax) {
+    throw new Malformed(`a frame of ${frame.length} bytes; the most is ${frameBytesMax}`);
+  }
+  const reader = new WireReader(frame, Math.min(elementsMax, frame.length));
+  const count = reader.enter();
+  if (count >= 0) return { reader, count };
+  // The frame is not a list. Read it anyway: if it is not even valid MessagePack, that throws a more precise error.
+  reader.read();
+  throw new Malformed('a frame is an array of messages');
+}
+
+export function resultOf<T>(read: () => T): Result<T> {
+  try {
+    return { ok: true, value: read() };
+  } catch (error) {
+    if (error instanceof Flaw || error instanceof Malformed) return { ok: false, reason: error.message };
+    throw error;
+  }
+}

@@ -1,0 +1,218 @@
+/**
+ * Reads MessagePack from untrusted senders. A header can announce any number of elements: five bytes can ask for 4
+ * billion, and nested headers multiply. So each number is checked against the limits of the frame before memory is
+ * allocated. Maps, extensions and fractions are not allowed.
+ */
+import { readUtf8 } from '../bytes/utf8.ts';
+import type { Wire } from './wire.ts';
+
+/** Thrown for bytes that are not a valid frame. It never leaves this folder. */
+export class Flaw extends Error {
+  override readonly name = 'Flaw';
+}
+
+/**
+ * Maximum nesting depth of non-empty lists in a frame. A plain read's answer has five levels (frame, answer, result,
+ * records, record), and nested transactions add more.
+ */
+const DEPTH_MAX = 16;
+
+/**
+ * Reads from front to back. Bytes are views of the frame; a caller that keeps them must copy them or keep the frame.
+ * All methods throw `Flaw`.
+ */
+export class WireReader {
+  readonly #bytes: Uint8Array;
+  readonly #view: DataView;
+  readonly #elementsMax: number;
+  #elements = 0;
+  /** The current nesting depth: the number of lists that were entered and not left yet. */
+  #depth = 0;
+  #at = 0;
+
+  constructor(bytes: Uint8Array, elementsMax: number) {
+    this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#elementsMax = elementsMax;
+  }
+
+  /** The position of the next value. */
+  get at(): number {
+    return this.#at;
+  }
+
+  /** The total number of elements in all lists that were entered or skipped so far. */
+  get elements(): number {
+    return this.#elements;
+  }
+
+  end(): void {
+    if (this.#at < this.#bytes.length) throw new Flaw('bytes behind the end of the frame');
+  }
+
+  get isAtList(): boolean {
+    const type = this.#bytes[this.#at] ?? 0;
+    return (type & 0xf0) === 0x90 || type === 0xdc || type === 0xdd;
+  }
+
+  /** Peeks at the first element of the next value, without advancing. Returns null unless that is a non-empty list. */
+  first(): Wire {
+    const [at, elements, depth] = [this.#at, this.#elements, this.#depth];
+    const first = this.enter() > 0 ? this.read() : null;
+    [this.#at, this.#elements, this.#depth] = [at, elements, depth];
+    return first;
+  }
+
+  /** Reads a nil if it is next. Returns whether it was. */
+  nil(): boolean {
+    if (this.#bytes[this.#at] !== 0xc0) return false;
+    this.#at += 1;
+    return true;
+  }
+
+  /**
+   * Begins a list and returns its length. The caller must call `leave` after the last element. Returns -1 and reads
+   * nothing if the next value is not a list.
+   */
+  enter(): number {
+    if (!this.isAtList) return -1;
+    const type = this.#byte();
+    const length = type < 0xa0 ? type & 0x0f : type === 0xdc ? this.#uint16() : this.#uint32();
+    if (length === 0) {
+      this.#depth += 1;
+      return 0;
+    }
+    this.#elements += length;
+    if (this.#elements > this.#elementsMax) throw new Flaw(`more than ${this.#elementsMax} elements`);
+    if (this.#depth >= DEPTH_MAX) throw new Flaw(`nested deeper than ${DEPTH_MAX}`);
+    this.#depth += 1;
+    return length;
+  }
+
+  leave(): void {
+    this.#depth -= 1;
+  }
+
+  /** Skips the next value without building its lists. The limits for elements and depth still apply. */
+  skip(): void {
+    const length = this.enter();
+    if (length >= 0) {
+      for (let at = 0; at < length; at += 1) this.skip();
+      return this.leave();
+    }
+    const type = this.#bytes[this.#at] ?? 0;
+    if (type < 0xc4 || type > 0xc6) {
+      this.read();
+      return;
+    }
+    this.#at += 1;
+    this.#take(type === 0xc4 ? this.#byte() : type === 0xc5 ? this.#uint16() : this.#uint32());
+  }
+
+  /** Reads a value of any type. */
+  read(): Wire {
+    const type = this.#byte();
+    if (type < 0x80) return type;
+    if (type >= 0xe0) return type - 256;
+    if (type >= 0xa0 && type < 0xc0) return this.#text(type & 0x1f);
+    if (type < 0x90) throw new Flaw('a map has no place in a frame');
+    if (type < 0xa0 || type === 0xdc || type === 0xdd) return this.#list();
+    return this.#long(type);
+  }
+
+  #long(type: number): Wire {
+    const view = this.#view;
+    switch (type) {
+      case 0xc0:
+        return null;
+      case 0xc2:
+        return false;
+      case 0xc3:
+        return true;
+      case 0xc4:
+        return this.#binary(this.#byte());
+      case 0xc5:
+        return this.#binary(this.#uint16());
+      case 0xc6:
+        return this.#binary(this.#uint32());
+      case 0xcb:
+        return this.#float();
+      case 0xcc:
+        return this.#byte();
+      case 0xcd:
+        return this.#uint16();
+      case 0xce:
+        return this.#uint32();
+      case 0xcf:
+        return view.getBigUint64(this.#take(8));
+      case 0xd0:
+        return view.getInt8(this.#take(1));
+      case 0xd1:
+        return view.getInt16(this.#take(2));
+      case 0xd2:
+        return view.getInt32(this.#take(4));
+      case 0xd3:
+        return view.getBigInt64(this.#take(8));
+      case 0xd9:
+        return this.#text(this.#byte());
+      case 0xda:
+        return this.#text(this.#uint16());
+      case 0xdb:
+        return this.#text(this.#uint32());
+      default:
+        throw new Flaw(`type 0x${type.toString(16)} has no place in a frame`);
+    }
+  }
+
+  /** Reads a list whose type byte was just consumed. */
+  #list(): Wire {
+    this.#at -= 1;
+    const length = this.enter();
+    const values: Wire[] = [];
+    for (let at = 0; at < length; at += 1) values.push(this.read());
+    this.leave();
+    return values;
+  }
+
+  #float(): number {
+    const value = this.#view.getFloat64(this.#take(8));
+    // Accept only safe integers. Negative zero is refused too, because it would not survive being encoded again.
+    if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
+    throw new Flaw('a fraction has no place in a frame');
+  }
+
+  #text(length: number): string {
+    const at = this.#take(length);
+    try {
+      return readUtf8(this.#bytes, at, at + length);
+    } catch {
+      throw new Flaw('a string is no UTF-8');
+    }
+  }
+
+  #binary(length: number): Uint8Array {
+    const at = this.#take(length);
+    // Create a plain Uint8Array view even if the frame is a Buffer, whose `subarray` takes twice as long.
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
+  }
+
+  #byte(): number {
+    return this.#bytes[this.#take(1)] ?? 0;
+  }
+
+  #uint16(): number {
+    return this.#view.getUint16(this.#take(2));
+  }
+
+  #uint32(): number {
+    return this.#view.getUint32(this.#take(4));
+  }
+
+  /** Advances by `count` bytes and returns the offset of the first. Throws `Flaw` at the end of the frame. */
+  #take(count: number): number {
+    const at = this.#at;
+    this.#at = at + count;
+    if (this.#at > this.#bytes.length) throw new Flaw('the frame ends in the middle');
+    return at;
+  }
+}

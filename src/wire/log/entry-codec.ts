@@ -1,0 +1,106 @@
+/**
+ * The format of log entries, the same on disk and between nodes. So an entry is encoded once. Entries follow each other
+ * without anything in between, and numbers are big-endian. The block or message that contains them adds its own version
+ * and checksum.
+ *
+ *   offset 0   kind    1 byte: 1 command, 2 no-op, 3 membership
+ *          1   index   8 bytes
+ *          9   term    8 bytes
+ *         17   length  4 bytes
+ *         21   data    a command's opaque bytes; nothing; or the lists of a membership (membership-codec.ts)
+ *
+ * Decoding never copies: the `data` of a command is a view of the input. It never throws, and allocates no more than
+ * the size of the input justifies. Returns `null` for bytes that are not one contiguous piece of a log.
+ */
+import type { Entry } from '../../raft/contract/entry.ts';
+import { decodeMembership, encodeMembership } from './membership-codec.ts';
+import { getUint53, setUint53 } from '../bytes/uint53.ts';
+
+export const ENTRY_HEADER_BYTES = 21;
+
+const KIND = { command: 1, noop: 2, membership: 3 } as const satisfies Record<Entry['kind'], number>;
+
+export function encodedEntryBytes(entry: Entry): number {
+  return ENTRY_HEADER_BYTES + payloadOf(entry).length;
+}
+
+export function encodedEntriesBytes(entries: readonly Entry[]): number {
+  let bytes = 0;
+  for (const entry of entries) bytes += encodedEntryBytes(entry);
+  return bytes;
+}
+
+export function encodeEntries(entries: readonly Entry[]): Uint8Array {
+  const target = new Uint8Array(encodedEntriesBytes(entries));
+  encodeEntriesInto(target, 0, entries);
+  return target;
+}
+
+/**
+ * Writes from `offset` on and returns the position after the last entry. The space must have been measured with
+ * `encodedEntriesBytes`.
+ */
+export function encodeEntriesInto(target: Uint8Array, offset: number, entries: readonly Entry[]): number {
+  const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
+  let at = offset;
+  for (const entry of entries) {
+    const data = payloadOf(entry);
+    view.setUint8(at, KIND[entry.kind]);
+    setUint53(view, at + 1, entry.index);
+    setUint53(view, at + 9, entry.term);
+    view.setUint32(at + 17, data.length);
+    target.set(data, at + ENTRY_HEADER_BYTES);
+    at += ENTRY_HEADER_BYTES + data.length;
+  }
+  return at;
+}
+
+/**
+ * Returns null unless all of `bytes` is entries, whose indexes have no gap and whose terms never decrease (Raft §5.3).
+ */
+export function decodeEntries(bytes: Uint8Array): readonly Entry[] | null {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const entries: Entry[] = [];
+  let previous: Entry | null = null;
+  let at = 0;
+  while (at < bytes.length) {
+    const entry = decodeEntryAt(bytes, view, at);
+    if (entry === null || !follows(entry, previous)) return null;
+    entries.push(entry);
+    previous = entry;
+    at += ENTRY_HEADER_BYTES + view.getUint32(at + 17);
+  }
+  return entries;
+}
+
+function decodeEntryAt(bytes: Uint8Array, view: DataView, at: number): Entry | null {
+  if (bytes.length - at < ENTRY_HEADER_BYTES) return null;
+  const index = getUint53(view, at + 1);
+  const term = getUint53(view, at + 9);
+  const length = view.getUint32(at + 17);
+  if (index < 1 || term < 1 || length > bytes.length - at - ENTRY_HEADER_BYTES) return null;
+  const data = new Uint8Array(bytes.buffer, bytes.byteOffset + at + ENTRY_HEADER_BYTES, length);
+  switch (view.getUint8(at)) {
+    case KIND.command:
+      return { kind: 'command', index, term, data };
+    case KIND.noop:
+      return length === 0 ? { kind: 'noop', index, term } : null;
+    case KIND.membership: {
+      const membership = decodeMembership(data);
+      return membership === null ? null : { kind: 'membership', index, term, membership };
+    }
+    default:
+      return null;
+  }
+}
+
+function follows(entry: Entry, previous: Entry | null): boolean {
+  return previous === null || (entry.index === previous.index + 1 && entry.term >= previous.term);
+}
+
+const EMPTY = new Uint8Array(0);
+
+function payloadOf(entry: Entry): Uint8Array {
+  if (entry.kind === 'command') return entry.data;
+  return entry.kind === 'membership' ? encodeMembership(entry.membership) : EMPTY;
+}

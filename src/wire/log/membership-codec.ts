@@ -1,0 +1,97 @@
+/**
+ * The format of a membership in a log entry. Counts have 2 bytes, big-endian. Texts are UTF-8 with a length of 1 byte.
+ *
+ *   voters, outgoing, learners    each a count, then ids in ascending order
+ *   roster                        a count, then the id and address of each member, ascending by id
+ *   invited                       a count, then names in ascending order
+ *   feature level                 2 bytes
+ *
+ * Roster and invited are missing until the members first change, and the level until it is first raised.
+ */
+import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
+import { ByteReader } from '../bytes/byte-reader.ts';
+import { asMemberId } from '../names/member-id.ts';
+import { encoder, strictDecoder } from '../bytes/text-coders.ts';
+
+export function encodeMembership({
+  voters,
+  outgoing,
+  learners,
+  roster,
+  invited = [],
+  level,
+}: Membership): Uint8Array {
+  const bytes: number[] = [];
+  for (const ids of [voters, outgoing, learners]) writeTexts(bytes, ids.length, ids);
+  if (roster === undefined) return Uint8Array.from(bytes);
+  const texts = roster.flatMap(({ id, address }) => [id, address]);
+  writeTexts(bytes, roster.length, texts);
+  writeTexts(bytes, invited.length, invited);
+  if (level !== undefined) bytes.push(level >>> 8, level & 0xff);
+  return Uint8Array.from(bytes);
+}
+
+function writeTexts(bytes: number[], count: number, texts: readonly string[]): void {
+  bytes.push(count >>> 8, count & 0xff);
+  for (const text of texts) {
+    const encoded = encoder.encode(text);
+    if (encoded.length === 0 || encoded.length > 0xff)
+      throw new Error(`a name of ${encoded.length} bytes in a log entry`);
+    bytes.push(encoded.length, ...encoded);
+  }
+}
+
+/** Returns null unless all of `data` is a membership. */
+export function decodeMembership(data: Uint8Array): Membership | null {
+  const from = new ByteReader(data);
+  const lists = { voters: readIds(from), outgoing: readIds(from), learners: readIds(from) };
+  const roster = from.complete ? undefined : readRoster(from);
+  const invited = roster === undefined ? [] : readEach(from, () => readText(from));
+  const level = from.complete ? undefined : from.uint16();
+  if (!from.complete || lists.voters.length === 0) return null;
+  const ids = [lists.voters, lists.outgoing, lists.learners, roster?.map(({ id }) => id) ?? [], invited];
+  if (roster?.some(({ address }) => address === '') === true) return null;
+  if (!ids.every(isAscending) || lists.learners.some((id) => lists.voters.includes(id))) return null;
+  if (roster === undefined) return lists;
+  return {
+    ...lists,
+    roster,
+    ...(invited.length === 0 ? {} : { invited }),
+    ...(level === undefined ? {} : { level }),
+  };
+}
+
+function readIds(from: ByteReader): readonly MemberId[] {
+  return readEach(from, () => readId(from));
+}
+
+function readRoster(from: ByteReader): readonly MemberRecord[] {
+  return readEach(from, () => ({ id: readId(from), address: readText(from) }));
+}
+
+/** Reads a 2-byte count and that many items. Stops at the end of the input, even if the count is larger. */
+function readEach<T>(from: ByteReader, read: () => T): readonly T[] {
+  const items: T[] = [];
+  for (let left = from.uint16(); left > 0 && !from.short; left -= 1) items.push(read());
+  return items;
+}
+
+/** Reads a member id without validating its form, which was checked before the entry was appended. */
+function readId(from: ByteReader): MemberId {
+  return asMemberId(readText(from));
+}
+
+/** Reads a length-prefixed string. Returns '' if it is cut short or not UTF-8; the caller refuses empty names. */
+function readText(from: ByteReader): string {
+  try {
+    return strictDecoder.decode(from.bytes8());
+  } catch {
+    return '';
+  }
+}
+
+/** Whether the names are strictly ascending and none is empty. */
+function isAscending(ids: readonly string[]): boolean {
+  return ids.every((id, place) => id > (ids[place - 1] ?? ''));
+}

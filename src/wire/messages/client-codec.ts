@@ -1,0 +1,186 @@
+/**
+ * The client protocol as a table, with one row for each message and its fields in the order of the tuple. See
+ * docs/protocol.md.
+ */
+import type {
+  AnyQuery,
+  ClientLimits,
+  ClientMessage,
+  ReadLevel,
+  ServerMessage,
+  Topology,
+  TopologyMember,
+  WantedLevel,
+  WatchFilter,
+} from './client-protocol.ts';
+import { CLIENT_FRAME_ELEMENTS_MAX } from '../defaults.ts';
+import { kindOf } from '../operations/acknowledged-operation.ts';
+import { KIND } from '../operations/operation-kinds.ts';
+import { isRenewal } from '../operations/write-priority.ts';
+import { packFrame, unpackFrame } from '../frames/frame.ts';
+import type { FrameLimits, Result } from '../frames/frame.ts';
+import { OpenFrame } from '../frames/open-frame.ts';
+import {
+  bool,
+  bytes,
+  int64,
+  integer,
+  list,
+  Malformed,
+  nullable,
+  oneOf,
+  oneOrMore,
+  record,
+  variants,
+} from '../frames/shape.ts';
+import type { Shape } from '../frames/shape.ts';
+import {
+  count,
+  decodeReadTxn,
+  errorCode,
+  errorDetails,
+  keyRange,
+  name,
+  outcome,
+  queryResult,
+  queryShape,
+  reply,
+  sentence,
+} from './shared-shapes.ts';
+import { TXN_ITEMS_READ_MAX } from '../operations/txn-room.ts';
+
+/** The id of a request, from 1. In a `failed` message, a node also uses 0 to refer to the whole connection. */
+const requestId = integer(1, 2 ** 32 - 1);
+const timeoutMs = integer(0, 2 ** 31 - 1);
+const level: Shape<ReadLevel> = oneOf<ReadLevel>('linearizable', 'local', 'bounded');
+const plainLevel = oneOf<Extract<WantedLevel, string>>('linearizable', 'local');
+const bound = record<Exclude<WantedLevel, string>>({ maxStalenessMs: integer(1, 2 ** 31 - 1) });
+/** The requested read level: sent as a number, or for a bounded read as a tuple with the maximum staleness. */
+const wantedLevel: Shape<WantedLevel> = {
+  toWire: (value) => (typeof value === 'string' ? plainLevel.toWire(value) : bound.toWire(value)),
+  read: (from) => (from.isAtList ? bound.read(from) : plainLevel.read(from)),
+};
+
+const topology: Shape<Topology> = record<Topology>({
+  term: count,
+  leader: nullable(name),
+  membersIndex: count,
+  members: list(record<TopologyMember>({ id: name, client: name })),
+});
+
+const limits: Shape<ClientLimits> = record<ClientLimits>({
+  keyBytesMax: count,
+  valueBytesMax: count,
+  requestBytesMax: count,
+  inFlightMax: count,
+});
+
+function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
+  return variants<ClientMessage>({
+    hello: {
+      tag: 0,
+      fields: { protocolMin: count, protocolMax: count, client: name, clusterId: nullable(name) },
+    },
+    write: {
+      tag: 1,
+      fields: { id: requestId, timeoutMs, session: int64, sequence: count, operation: bytes },
+    },
+    read: { tag: 2, fields: { id: requestId, timeoutMs, level: wantedLevel, minRevision: count, query } },
+    cancel: { tag: 3, fields: { id: requestId } },
+    ping: { tag: 4, fields: { nonce: count } },
+    watch: {
+      tag: 5,
+      fields: {
+        id: requestId,
+        range: keyRange,
+        from: integer(1),
+        filter: oneOf<WatchFilter>('all', 'puts', 'deletes'),
+        previous: bool,
+        progressMs: timeoutMs,
+        creditBytes: count,
+      },
+    },
+    credit: { tag: 6, fields: { id: requestId, bytes: count } },
+    askProgress: { tag: 7, fields: { id: requestId } },
+  });
+}
+
+const sent = clientMessage(
+  queryShape(() => {
+    throw new Malformed('what is sent is not read here');
+  }),
+);
+/**
+ * The shape for decoding client messages. The calls are marked as pure so that a bundler can drop the operation
+ * decoders from a web page, which only sends these messages.
+ */
+const received = /* @__PURE__ */ clientMessage(/* @__PURE__ */ queryShape(decodeReadTxn));
+
+const serverMessage: Shape<ServerMessage> = variants<ServerMessage>({
+  welcome: { tag: 0, fields: { protocol: count, clusterId: name, nodeId: name, topology, limits } },
+  written: { tag: 1, fields: { id: requestId, term: count, reply } },
+  answer: {
+    tag: 2,
+    fields: { id: requestId, term: count, revision: count, level, ageMs: integer(-1), result: queryResult },
+  },
+  failed: {
+    tag: 3,
+    fields: {
+      id: integer(0, 2 ** 32 - 1),
+      code: errorCode,
+      message: sentence,
+      outcome,
+      details: errorDetails,
+    },
+  },
+  topology: { tag: 4, fields: { topology } },
+  goodbye: { tag: 5, fields: {} },
+  pong: { tag: 6, fields: { nonce: count } },
+  progress: { tag: 7, fields: { id: requestId, revision: count } },
+  events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },
+});
+
+export function encodeClientMessages(messages: readonly ClientMessage[]): Uint8Array {
+  return packFrame(messages, sent);
+}
+
+/** Returns all messages of a frame, or the reason for closing the connection. */
+export function decodeClientFrame(frame: Uint8Array, frameLimits: FrameLimits): Result<ClientMessage[]> {
+  return unpackFrame(frame, received, withElementsMax(frameLimits));
+}
+
+/** Opens a client's frame for decoding in parts, so that a large frame does not block the node. */
+export function openClientFrame(
+  frame: Uint8Array,
+  frameLimits: FrameLimits,
+): Result<OpenFrame<ClientMessage>> {
+  return OpenFrame.open(frame, received, withElementsMax(frameLimits), costOfItems);
+}
+
+/**
+ * Typical encoded size of a comparison or step of a transaction, in bytes. Decoding and checking one such item takes as
+ * long as decoding `TXN_ITEM_COST` frame elements.
+ */
+const TXN_ITEM_BYTES = 16;
+const TXN_ITEM_COST = 6;
+const ID_BYTES = 8;
+
+function costOfItems(message: ClientMessage, length: number): number {
+  const txnCost = TXN_ITEM_COST * Math.min(TXN_ITEMS_READ_MAX, length / TXN_ITEM_BYTES);
+  if (message.type === 'read') return message.query.type === 'txn' ? txnCost : 0;
+  if (message.type !== 'write') return 0;
+  if (isRenewal(message.operation)) return length / ID_BYTES;
+  return kindOf(message.operation) === KIND.txn ? txnCost : 0;
+}
+
+function withElementsMax(frameLimits: FrameLimits): FrameLimits {
+  return { elementsMax: CLIENT_FRAME_ELEMENTS_MAX, ...frameLimits };
+}
+
+export function encodeServerMessages(messages: readonly ServerMessage[]): Uint8Array {
+  return packFrame(messages, serverMessage);
+}
+
+export function decodeServerFrame(frame: Uint8Array, frameLimits: FrameLimits): Result<ServerMessage[]> {
+  return unpackFrame(frame, serverMessage, frameLimits);
+}

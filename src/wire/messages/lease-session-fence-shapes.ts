@@ -1,0 +1,39 @@
+/**
+ * Defines how descriptions of leases, sessions and fenced prefixes are encoded in messages and checked when they are
+ * read. Each description names its owner in `caller`, such as `cert:app`.
+ */
+import type { Caller } from '../../kv/contract/caller.ts';
+import type { LeaseInfo, OwnedFence, SessionInfo } from '../../kv/contract/operation.ts';
+import { isCaller } from '../names/callers.ts';
+import { bytes, int64, integer, malformed, record, type Shape } from '../frames/shape.ts';
+
+const count: Shape<number> = integer();
+export const caller: Shape<Caller> = {
+  toWire: (value) => value,
+  read: (from) => {
+    const wire = from.read();
+    return typeof wire === 'string' && isCaller(wire) ? wire : malformed('a caller', wire);
+  },
+};
+
+/** The fields of a quota failure, which reports that a caller has too many sessions, leases or fences. */
+export const quota = { caller, own: count, free: count, limit: count };
+
+export const leaseInfo: Shape<LeaseInfo> = record<LeaseInfo>({
+  id: int64,
+  caller,
+  ttlMs: count,
+  remainingMs: count,
+  keyCount: count,
+});
+
+export const sessionInfo: Shape<SessionInfo> = record<SessionInfo>({
+  id: int64,
+  caller,
+  ttlMs: count,
+  remainingMs: count,
+  replyCount: count,
+  replyBytes: count,
+});
+
+export const ownedFence: Shape<OwnedFence> = record<OwnedFence>({ prefix: bytes, line: bytes, caller });

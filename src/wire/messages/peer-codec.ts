@@ -1,0 +1,314 @@
+/** The protocol between nodes as a table, with one row for each message and its fields in the order of the tuple. */
+import type { Caller } from '../../kv/contract/caller.ts';
+import type { Entry } from '../../raft/contract/entry.ts';
+import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
+import type { AppendRejected, AppendReply, Message } from '../../raft/contract/message.ts';
+import type { MemberId, Position } from '../../raft/contract/types.ts';
+import { isCaller } from '../names/callers.ts';
+import type { EncodedRequest } from '../log/envelope.ts';
+import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
+import { packFrame, unpackFrame } from '../frames/frame.ts';
+import type { FrameLimits, Result } from '../frames/frame.ts';
+import { asMemberId } from '../names/member-id.ts';
+import { RESOURCES } from './peer-protocol.ts';
+import type { ForwardResult, Genesis, GenesisVoter, PeerMessage, SnapshotManifest } from './peer-protocol.ts';
+import {
+  bool,
+  bytes,
+  int64,
+  isAscending,
+  list,
+  Malformed,
+  malformed,
+  nullable,
+  oneOf,
+  record,
+  variants,
+} from '../frames/shape.ts';
+import type { Shape } from '../frames/shape.ts';
+import { count, errorCode, name, outcome, sentence } from './shared-shapes.ts';
+
+const memberId: Shape<MemberId> = {
+  toWire: (id) => id,
+  read: (from) => {
+    const id = name.read(from);
+    if (id !== '') return asMemberId(id);
+    throw new Malformed('an id has at least one character');
+  },
+};
+
+const position: Shape<Position> = record<Position>({ index: count, term: count });
+
+/** Log entries, sent as one field of bytes in the format of entry-codec.ts. They are encoded once for all followers. */
+const entries: Shape<readonly Entry[]> = {
+  toWire: (value) => (value.length === 0 ? null : encodeOnce(value)),
+  read: (from) => {
+    if (from.nil()) return [];
+    const decoded = decodeEntries(bytes.read(from));
+    if (decoded === null) throw new Malformed('the entries of an append cannot be read');
+    return decoded;
+  },
+};
+
+/**
+ * Cache of encoded entries, keyed by their array. The core passes the same array for all followers at the same log
+ * position. The bytes are garbage collected together with the array.
+ */
+const encodedSlices = new WeakMap<readonly Entry[], Uint8Array>();
+
+function encodeOnce(slice: readonly Entry[]): Uint8Array {
+  const known = encodedSlices.get(slice);
+  if (known !== undefined) return known;
+  const encoded = encodeEntries(slice);
+  encodedSlices.set(slice, encoded);
+  return encoded;
+}
+
+const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevIndex: count, hint: position });
+
+/** The result of an append: the match index if it was accepted, otherwise the tuple [prevIndex, hint]. */
+const appendResult: Shape<AppendReply['result']> = {
+  toWire: (result) => (result.accepted ? result.match : rejected.toWire(result)),
+  read: (from) =>
+    from.isAtList ? { accepted: false, ...rejected.read(from) } : { accepted: true, match: count.read(from) },
+};
+
+const head = { from: memberId, to: memberId, term: count };
+
+const raftMessage: Shape<Message> = variants<Message>({
+  preVote: { tag: 1, fields: { ...head, last: position } },
+  preVoteReply: { tag: 2, fields: { ...head, granted: bool, ahead: nullable(position) } },
+  vote: {
+    tag: 3,
+    fields: { ...head, last: position, reason: oneOf<'election' | 'transfer'>('election', 'transfer') },
+  },
+  voteReply: { tag: 4, fields: { ...head, granted: bool } },
+  append: {
+    tag: 5,
+    fields: { ...head, prev: position, entries, commit: count, readSeq: count, sentAt: count },
+  },
+  appendReply: { tag: 6, fields: { ...head, result: appendResult, readSeq: count, sentAt: count } },
+  timeoutNow: { tag: 7, fields: { ...head, last: position } },
+  pull: { tag: 8, fields: { ...head, after: position } },
+  pullReply: { tag: 9, fields: { ...head, asked: position, prev: position, entries } },
+  installSnapshot: { tag: 10, fields: { ...head, base: position, readSeq: count, sentAt: count } },
+});
+
+const SNAPSHOT_ID = /^\d{1,16}-[0-9a-f]{8}$/;
+
+/** A 128-bit id or digest, as 32 lower-case hex digits. */
+const hexId: Shape<string> = {
+  toWire: (id) => id,
+  read: (from) => {
+    const wire = from.read();
+    if (typeof wire === 'string' && /^[0-9a-f]{32}$/.test(wire)) return wire;
+    throw new Malformed('an id is 32 hex digits');
+  },
+};
+
+const genesis: Shape<Genesis> = record<Genesis>({
+  clusterId: hexId,
+  clusterName: name,
+  voters: list(record<GenesisVoter>({ id: name, incarnation: hexId })),
+});
+
+const settingPairs = list(record<{ setting: string; printed: string }>({ setting: name, printed: sentence }));
+
+/** A node's settings, sent as pairs of name and value, sorted by name and without duplicates. */
+const settings: Shape<Readonly<Record<string, string>>> = {
+  toWire: (value) =>
+    settingPairs.toWire(
+      Object.entries(value)
+        .map(([setting, printed]) => ({ setting, printed }))
+        .toSorted((a, b) => (a.setting < b.setting ? -1 : 1)),
+    ),
+  read: (from) => {
+    const pairs = settingPairs.read(from);
+    if (!isAscending(pairs.map(({ setting }) => setting))) throw new Malformed('settings are not in order');
+    return Object.fromEntries(pairs.map(({ setting, printed }) => [setting, printed]));
+  },
+};
+
+/**
+ * Requests that a follower forwards to the leader. A caller's name is sent once; later requests refer to it by number.
+ */
+const forwardedRequests: Shape<readonly EncodedRequest[]> = {
+  toWire: (requests) => requestsOf(namedOnce()).toWire(requests),
+  read: (from) => requestsOf(namedOnce()).read(from),
+};
+
+function requestsOf(caller: Shape<Caller>): Shape<readonly EncodedRequest[]> {
+  return list(
+    record<EncodedRequest>({
+      session: int64,
+      sequence: count,
+      caller,
+      isConfined: bool,
+      operation: bytes,
+    }),
+  );
+}
+
+/** Returns a stateful shape for the callers of one message: a name at its first use, and a number after that. */
+function namedOnce(): Shape<Caller> {
+  const places = new Map<Caller, number>();
+  const named: Caller[] = [];
+  const add = (caller: Caller): void => {
+    places.set(caller, named.length);
+    named.push(caller);
+  };
+  return {
+    toWire: (caller) => {
+      const place = places.get(caller);
+      if (place !== undefined) return place;
+      add(caller);
+      return caller;
+    },
+    read: (from) => {
+      const wire = from.read();
+      const known = typeof wire === 'number' ? named[wire] : undefined;
+      if (known !== undefined) return known;
+      if (typeof wire !== 'string' || !isCaller(wire) || places.has(wire)) return malformed('a caller', wire);
+      add(wire);
+      return wire;
+    },
+  };
+}
+
+type ForwardAccepted = Extract<ForwardResult, { accepted: true }>;
+type ForwardRefused = Extract<ForwardResult, { accepted: false }>;
+
+const accepted = record<Omit<ForwardAccepted, 'accepted'>>({ term: count, index: count, ordinal: count });
+const refused = record<Omit<ForwardRefused, 'accepted'>>({ code: errorCode, message: sentence, outcome });
+
+/**
+ * The result of a forwarded request: [term, index, ordinal] if it was appended to the log, otherwise [code, message,
+ * outcome]. The type of the first field tells the two apart.
+ */
+const forwardResult: Shape<ForwardResult> = {
+  toWire: (result) => (result.accepted ? accepted.toWire(result) : refused.toWire(result)),
+  read: (from) =>
+    typeof from.first() === 'string'
+      ? { accepted: false, ...refused.read(from) }
+      : { accepted: true, ...accepted.read(from) },
+};
+
+const ids = list(memberId);
+const roster = list(record<MemberRecord>({ id: memberId, address: name }));
+
+const invited = list(name);
+
+/**
+ * A membership, sent as [voters, outgoing, learners]. Roster and invited follow once the members have changed, and the
+ * feature level follows once it has been raised.
+ */
+const membership: Shape<Membership> = {
+  toWire: (value) => {
+    const lists = [value.voters, value.outgoing, value.learners].map((each) => ids.toWire(each));
+    if (value.roster === undefined) return lists;
+    const level = value.level === undefined ? [] : [value.level];
+    return [...lists, roster.toWire(value.roster), invited.toWire(value.invited ?? []), ...level];
+  },
+  read: (from) => {
+    const length = from.enter();
+    if (length !== 3 && length !== 5 && length !== 6)
+      throw new Malformed('a membership has three lists, or five, or five and a level');
+    const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
+    const value =
+      length === 3 ? lists : withNames({ ...lists, roster: roster.read(from) }, invited.read(from));
+    const level = length === 6 ? { level: count.read(from) } : {};
+    from.leave();
+    return { ...value, ...level };
+  },
+};
+
+function withNames(value: Membership, names: readonly string[]): Membership {
+  return names.length === 0 ? value : { ...value, invited: names };
+}
+
+/** The id of a snapshot. Its form is checked strictly, because the id becomes a file name. */
+const snapshotId: Shape<string> = {
+  toWire: (id) => id,
+  read: (from) => {
+    const wire = from.read();
+    if (typeof wire === 'string' && SNAPSHOT_ID.test(wire)) return wire;
+    throw new Malformed('the name of a snapshot is its index and 8 hex digits');
+  },
+};
+
+const snapshotManifest: Shape<SnapshotManifest> = record<SnapshotManifest>({
+  id: snapshotId,
+  clusterId: hexId,
+  last: position,
+  term: count,
+  membership,
+  clusterTimeMs: count,
+  revision: count,
+  floor: count,
+  digest: hexId,
+  bytes: count,
+  chunks: list(count),
+});
+
+const batch = count;
+
+const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
+  hello: {
+    tag: 10,
+    fields: {
+      levelMin: count,
+      levelMax: count,
+      clusterName: name,
+      clusterId: nullable(hexId),
+      nodeId: name,
+      incarnation: hexId,
+      voters: list(name),
+      expects: name,
+      client: name,
+      settings,
+    },
+  },
+  refuse: { tag: 11, fields: { code: errorCode, message: sentence } },
+  genesis: { tag: 12, fields: { genesis } },
+  raft: { tag: 13, fields: { message: raftMessage } },
+  forward: { tag: 14, fields: { batch, requests: forwardedRequests } },
+  forwarded: { tag: 15, fields: { batch, results: list(forwardResult) } },
+  readIndex: { tag: 16, fields: { batch } },
+  readIndexReply: { tag: 17, fields: { batch, index: nullable(count) } },
+  ping: { tag: 18, fields: {} },
+  snapshotWanted: { tag: 19, fields: { begun: list(snapshotId), least: count } },
+  snapshot: { tag: 20, fields: { manifest: nullable(snapshotManifest) } },
+  partWanted: { tag: 21, fields: { id: snapshotId, part: count } },
+  part: { tag: 22, fields: { id: snapshotId, part: count, bytes: nullable(bytes) } },
+  space: { tag: 23, fields: { of: oneOf(...RESOURCES), isShort: bool } },
+  youForgot: { tag: 27, fields: {} },
+  durableWrites: { tag: 28, fields: { writes: count } },
+  rememberedWrites: { tag: 29, fields: { writes: count } },
+  piece: { tag: 30, fields: { bytes, isLast: bool } },
+  arriving: { tag: 31, fields: {} },
+  placeWanted: {
+    tag: 33,
+    fields: {
+      clusterName: name,
+      clusterId: nullable(hexId),
+      nodeId: name,
+      incarnation: hexId,
+      address: name,
+      memberSince: nullable(count),
+      replaces: nullable(hexId),
+      levelMin: count,
+      levelMax: count,
+    },
+  },
+  admitted: { tag: 34, fields: { genesis, membership, index: count } },
+  stateDigest: { tag: 32, fields: { format: count, at: position, digest: hexId } },
+});
+
+export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array {
+  return packFrame(messages, peerMessage);
+}
+
+/** Returns all messages of a frame, or the reason for closing the connection. */
+export function decodePeerFrame(frame: Uint8Array, limits: FrameLimits): Result<PeerMessage[]> {
+  return unpackFrame(frame, peerMessage, limits);
+}

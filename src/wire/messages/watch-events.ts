@@ -1,0 +1,34 @@
+/** Encodes the events of a watch once for all clients that watch the key. */
+import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
+import { packFrame, unpackFrame } from '../frames/frame.ts';
+import type { FrameLimits, Result } from '../frames/frame.ts';
+import { bytes, nullable, variants } from '../frames/shape.ts';
+import type { Shape } from '../frames/shape.ts';
+import { count, kvRecord } from './shared-shapes.ts';
+
+/**
+ * One change that a watch reports. `previous` is the record before the change; null if the key did not exist, the
+ * client did not ask for it, or history no longer has it.
+ */
+export type WatchEvent =
+  | { readonly type: 'put'; readonly record: KvRecord; readonly previous: KvRecord | null }
+  | {
+      readonly type: 'delete';
+      readonly key: Bytes;
+      readonly revision: Revision;
+      readonly previous: KvRecord | null;
+    };
+
+const event: Shape<WatchEvent> = variants<WatchEvent>({
+  put: { tag: 1, fields: { record: kvRecord, previous: nullable(kvRecord) } },
+  delete: { tag: 2, fields: { key: bytes, revision: count, previous: nullable(kvRecord) } },
+});
+
+export function encodeWatchEvents(events: readonly WatchEvent[]): Bytes {
+  return packFrame(events, event);
+}
+
+/** Returns the events in their order, or the reason for closing the connection. */
+export function decodeWatchEvents(encoded: Bytes, limits: FrameLimits): Result<WatchEvent[]> {
+  return unpackFrame(encoded, event, limits);
+}

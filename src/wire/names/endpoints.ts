@@ -1,0 +1,59 @@
+import { DEFAULT_CLIENT_PORT } from '../defaults.ts';
+import { QuorateError } from '../errors.ts';
+
+export interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+const SCHEME = 'quorate://';
+/** The URL scheme for connections over TLS. */
+const SECURE_SCHEME = 'quorates://';
+
+/** The addresses of `quorate demo`, unless other ports are given. */
+export const DEFAULT_ENDPOINTS = `${SCHEME}127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420`;
+
+export function isSecure(url: string): boolean {
+  return url.startsWith(SECURE_SCHEME);
+}
+
+/**
+ * Parses `quorate://a:7400,b,[::1]:7410`, or the same without the scheme. Throws INVALID_ARGUMENT with the part that is
+ * wrong.
+ */
+export function parseEndpoints(url: string): readonly Endpoint[] {
+  const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));
+  const list = scheme === undefined ? url : url.slice(scheme.length).replace(/\/$/, '');
+  return list.split(',').map((part) => {
+    if (part.trim() === '') throw refusal(`an address is missing in "${url}"`);
+    const endpoint = parseEndpoint(part.trim());
+    // Let the URL parser check the host: `10.0.0.256` and `foo^bar` look like host names, but WebSocket refuses them.
+    if (URL.canParse(`ws://${formatEndpoint(endpoint)}`)) return endpoint;
+    throw invalid(part.trim(), 'the host is neither a name nor an IP address');
+  });
+}
+
+/** Parses `host`, `host:port` or `[ipv6]:port`. */
+export function parseEndpoint(text: string, defaultPort: number = DEFAULT_CLIENT_PORT): Endpoint {
+  const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^\s:/?#@[\]]+))(?::(\d{1,5}))?$/.exec(text);
+  const host = match?.[1] ?? match?.[2];
+  if (host === undefined) throw invalid(text, 'use host:port, with an IPv6 address in brackets');
+  const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
+  if (port < 1 || port > 65_535) throw invalid(text, 'the port must be from 1 to 65535');
+  return { host, port };
+}
+
+/** Returns `host:port`, with an IPv6 address in brackets. */
+export function formatEndpoint({ host, port }: Endpoint): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+function invalid(text: string, rule: string): QuorateError {
+  return refusal(`"${text}" is not an endpoint: ${rule}`);
+}
+
+function refusal(message: string): QuorateError {
+  return new QuorateError('INVALID_ARGUMENT', message, {
+    details: { hint: `for example ${DEFAULT_ENDPOINTS}` },
+  });
+}

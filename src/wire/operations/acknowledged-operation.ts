@@ -1,0 +1,107 @@
+/**
+ * Encodes the operation of a request in a session together with the client's acknowledgement of earlier replies. So the
+ * acknowledgement reaches every log unchanged, and requests without a session need no space for it.
+ *
+ *   offset 0   2, where an operation (operation-codec.ts) has its format, which is 1
+ *          1   how far below the request's sequence number all replies are acknowledged: 2 bytes, 1 to 65,535
+ *          3   the operation
+ *
+ * An operation without this prefix acknowledges nothing. A session stores at most 1,024 replies, so 2 bytes are enough.
+ */
+import type { Operation } from '../../kv/contract/operation.ts';
+import { allocate } from '../bytes/allocate.ts';
+import { ByteReader } from '../bytes/byte-reader.ts';
+import { CONDITION_BYTES } from './condition-codec.ts';
+import type { Decoded, OperationLimits } from './decoded.ts';
+import { refuse } from './decoded.ts';
+import { QuorateError } from '../errors.ts';
+import { FLAG_RANGE, FLAG_TICKET, readOperation } from './operation-codec.ts';
+import { KIND } from './operation-kinds.ts';
+
+const FORMAT = 2;
+const HEADER_BYTES = 3;
+const BACK_MAX = 0xffff;
+
+/**
+ * Prefixes an encoded operation with an acknowledgement. `back` is the request's sequence number minus the sequence
+ * number up to which the client has received all replies.
+ */
+export function withAcknowledgement(back: number, operation: Uint8Array): Uint8Array {
+  if (!Number.isInteger(back) || back < 1 || back > BACK_MAX) {
+    throw new QuorateError('INVALID_ARGUMENT', `${back} sequences back; 1 to ${BACK_MAX} can be said`);
+  }
+  const bytes = allocate(HEADER_BYTES + operation.length);
+  bytes[0] = FORMAT;
+  bytes[1] = back >>> 8;
+  bytes[2] = back;
+  bytes.set(operation, HEADER_BYTES);
+  return bytes;
+}
+
+export interface AcknowledgedOperation {
+  /** How many sequence numbers before this request the acknowledged replies end; null without an acknowledgement. */
+  readonly back: number | null;
+  readonly operation: Operation;
+}
+
+/**
+ * Decodes an operation with or without an acknowledgement, from `from` to `end`. Keys and values of the result are
+ * views of `bytes`.
+ */
+export function decodeAcknowledged(
+  bytes: Uint8Array,
+  limits: OperationLimits,
+  from = 0,
+  end: number = bytes.length,
+): Decoded<AcknowledgedOperation> {
+  if (bytes[from] !== FORMAT || from === end)
+    return withBack(null, readOperation(new ByteReader(bytes, from, end), limits));
+  if (from + HEADER_BYTES > end) return refuse('INVALID_ARGUMENT', 'an acknowledgement is cut short');
+  const back = 256 * (bytes[from + 1] ?? 0) + (bytes[from + 2] ?? 0);
+  if (back === 0) return refuse('INVALID_ARGUMENT', 'a request does not acknowledge its own reply');
+  return withBack(back, readOperation(new ByteReader(bytes, from + HEADER_BYTES, end), limits));
+}
+
+/**
+ * Returns the kind number (operation-kinds.ts) of an encoded operation without decoding it; undefined if there are too
+ * few bytes.
+ */
+export function kindOf(bytes: Uint8Array): number | undefined {
+  return bytes[startOf(bytes) + 1];
+}
+
+const NAMES = new Map<number | undefined, string>(Object.entries(KIND).map(([name, kind]) => [kind, name]));
+
+/** Returns the name of an encoded operation's kind, such as `put`, without decoding it; `write` if unknown. */
+export function nameOfOperation(bytes: Uint8Array): string {
+  return NAMES.get(kindOf(bytes)) ?? 'write';
+}
+
+/** Whether an encoded operation targets a range of keys. Only a delete can. */
+export function isOfRange(bytes: Uint8Array): boolean {
+  return ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_RANGE) !== 0;
+}
+
+/** Whether an encoded operation is a ticket put: a put that appends the new revision to its key. */
+export function isTicket(bytes: Uint8Array): boolean {
+  return kindOf(bytes) === KIND.put && ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_TICKET) !== 0;
+}
+
+/** Returns the key of a write to a single key, or null for other operations. */
+export function keyIn(bytes: Uint8Array): Uint8Array | null {
+  const kind = kindOf(bytes);
+  const hasOne = kind === KIND.put || kind === KIND.increment || kind === KIND.delete;
+  if (!hasOne || isOfRange(bytes)) return null;
+  const conditionsAt = startOf(bytes) + 3;
+  const at = conditionsAt + 1 + (bytes[conditionsAt] ?? 0) * CONDITION_BYTES;
+  const length = 256 * (bytes[at] ?? 0) + (bytes[at + 1] ?? 0);
+  return bytes.subarray(at + 2, at + 2 + length);
+}
+
+function startOf(bytes: Uint8Array): number {
+  return bytes[0] === FORMAT ? HEADER_BYTES : 0;
+}
+
+function withBack(back: number | null, decoded: Decoded<Operation>): Decoded<AcknowledgedOperation> {
+  return decoded.ok ? { ok: true, value: { back, operation: decoded.value } } : decoded;
+}

@@ -1,0 +1,178 @@
+/**
+ * Validates a transaction in the node that receives it, before it enters the log. The state machine detects duplicate
+ * writes only among the keys that are actually changed; this check is stricter, as it covers all branches and ranges.
+ */
+import type {
+  Bytes,
+  KeyRange,
+  ReadStep,
+  ReadTxn,
+  TxnOperation,
+  TxnStep,
+} from '../../kv/contract/operation.ts';
+import type { ErrorCode } from '../errors.ts';
+
+/**
+ * Maximum number of steps that a transaction can execute, nested steps included, and separately of its comparisons. Of
+ * two branches the longer counts. Each key of a `get` counts as a step.
+ */
+export const TXN_OPERATIONS_MAX = 128;
+/** Maximum nesting depth of transactions. Replies nest just as deeply, and must stay within a frame's depth limit. */
+export const TXN_DEPTH_MAX = 4;
+
+export interface TxnFlaw {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** Whether no branch of the transaction writes. Such a transaction is a query and needs no log entry. */
+export function isReadOnly(txn: TxnOperation): txn is ReadTxn {
+  return [...txn.do, ...txn.otherwise].every(readsOnly);
+}
+
+function readsOnly(step: TxnStep): step is ReadStep {
+  if (step.type === 'txn') return isReadOnly(step);
+  return step.type === 'get' || step.type === 'scan' || step.type === 'past';
+}
+
+/** Returns why the transaction is refused, or null if it is valid. */
+export function checkTxn(txn: TxnOperation, operationsMax: number = TXN_OPERATIONS_MAX): TxnFlaw | null {
+  const tooLarge = checkTxnSize(txn, operationsMax);
+  if (tooLarge !== null) return tooLarge;
+  const again = writesOf(txn, '').again;
+  if (again === null) return null;
+  return { code: 'DUPLICATE_KEY', message: `${again} writes a key that an earlier operation writes` };
+}
+
+/** Checks only a transaction's depth and numbers of steps and comparisons, which also limit read-only transactions. */
+export function checkTxnSize(txn: TxnOperation, operationsMax: number = TXN_OPERATIONS_MAX): TxnFlaw | null {
+  const size = sizeOf(txn);
+  if (size.depth > TXN_DEPTH_MAX) {
+    const message = `transactions nested ${size.depth} deep; the most is ${TXN_DEPTH_MAX}`;
+    return { code: 'TOO_MANY_OPERATIONS', message };
+  }
+  if (size.steps > operationsMax || size.compares > operationsMax) {
+    const message = `${size.steps} operations and ${size.compares} compares; the most of each is ${operationsMax}`;
+    return { code: 'TOO_MANY_OPERATIONS', message };
+  }
+  return null;
+}
+
+interface Size {
+  readonly steps: number;
+  readonly compares: number;
+  readonly depth: number;
+}
+
+function sizeOf(txn: TxnOperation): Size {
+  const [one, other] = [sizeOfSteps(txn.do), sizeOfSteps(txn.otherwise)];
+  return {
+    steps: Math.max(one.steps, other.steps),
+    compares: txn.when.length + Math.max(one.compares, other.compares),
+    depth: 1 + Math.max(one.depth, other.depth),
+  };
+}
+
+function sizeOfSteps(list: readonly TxnStep[]): Size {
+  let [steps, compares, depth] = [0, 0, 0];
+  for (const step of list) {
+    steps += stepsIn(step);
+    if (step.type !== 'txn') continue;
+    const nested = sizeOf(step);
+    steps += nested.steps;
+    compares += nested.compares;
+    depth = Math.max(depth, nested.depth);
+  }
+  return { steps, compares, depth };
+}
+
+function stepsIn(step: TxnStep): number {
+  const read = step.type === 'past' ? step.read : step;
+  return read.type === 'get' ? Math.max(1, read.keys.length) : 1;
+}
+
+/** What the transaction may write, whichever branches are taken. */
+interface Writes {
+  readonly keys: readonly string[];
+  readonly ranges: readonly TextRange[];
+  /** The path, such as `do[1]`, of the first step that writes a key which an earlier step may have written; or null. */
+  readonly again: string | null;
+}
+
+/** The two branches of a transaction may write the same key, but two steps of one branch may not, as in etcd. */
+function writesOf(txn: TxnOperation, place: string): Writes {
+  const branches = [writesOfSteps(txn.do, `${place}do`), writesOfSteps(txn.otherwise, `${place}otherwise`)];
+  return {
+    keys: branches.flatMap(({ keys }) => keys),
+    ranges: branches.flatMap(({ ranges }) => ranges),
+    again: branches.find((branch) => branch.again !== null)?.again ?? null,
+  };
+}
+
+function writesOfSteps(steps: readonly TxnStep[], place: string): Writes {
+  const keys = new Set<string>();
+  const ranges: TextRange[] = [];
+  let again: string | null = null;
+  for (const [number, step] of steps.entries()) {
+    const at = `${place}[${number}]`;
+    const writes = writesOfStep(step, at);
+    const isAgain =
+      writes.keys.some((key) => keys.has(key) || ranges.some((range) => isIn(key, range))) ||
+      writes.ranges.some((range) => [...keys].some((key) => isIn(key, range)));
+    again ??= writes.again ?? (isAgain ? at : null);
+    for (const key of writes.keys) keys.add(key);
+    ranges.push(...writes.ranges);
+  }
+  return { keys: [...keys], ranges, again };
+}
+
+function writesOfStep(step: TxnStep, at: string): Writes {
+  switch (step.type) {
+    case 'put':
+      return {
+        keys: [textOf(step.key) + (step.ticket === undefined ? '' : SOME_TICKET)],
+        ranges: [],
+        again: null,
+      };
+    case 'increment':
+      return { keys: [textOf(step.key)], ranges: [], again: null };
+    case 'delete':
+      return { keys: [], ranges: [textRange(step.target)], again: null };
+    case 'txn':
+      return writesOf(step, `${at}.`);
+    case 'get':
+    case 'scan':
+    case 'past':
+      return { keys: [], ranges: [], again: null };
+  }
+}
+
+/**
+ * Placeholder for the number that will be appended to a ticket's key. It is not a byte value, so the key equals no
+ * ordinary key but lies in every range that covers the whole ticket prefix. The state machine checks for conflicts with
+ * the actual numbered key.
+ */
+const SOME_TICKET = '\u0100';
+
+interface TextRange {
+  readonly start: string;
+  readonly end: string | null;
+}
+
+function textRange({ start, end }: KeyRange): TextRange {
+  const first = textOf(start);
+  if (end === null) return { start: first, end: `${first}\0` };
+  return { start: first, end: end.length === 0 ? null : textOf(end) };
+}
+
+function isIn(key: string, { start, end }: TextRange): boolean {
+  return key >= start && (end === null || key < end);
+}
+
+/**
+ * Converts a key to a string with one character per byte, so that keys compare by value and in byte order.
+ * `String.fromCharCode` is applied to the whole array, because a loop takes twenty times as long.
+ */
+export function textOf(key: Bytes): string {
+  return Reflect.apply(String.fromCharCode, null, key);
+}

@@ -1,0 +1,218 @@
+/**
+ * The format of a snapshot's rows. They are read here and written by state-writer.ts. The stream begins with its
+ * format, 1 byte, now 2. Each row has 4 bytes length, 1 byte kind, and
+ *
+ *   1 scalars    applied index, cluster time, revision, floor; only the first row
+ *   2 lease      id, time to live, deadline, caller
+ *   3 session    id, number, time to live, deadline, the sequence number up to which replies are acknowledged, caller
+ *   4 answered   id of the session, sequence number, 4 bytes length, a frame (frame.ts) of the reply, or of nil
+ *   5 record     create revision, revision, version, lease, key, value
+ *   6 put        revision, lease, key, value
+ *   7 delete     revision, key
+ *   8 fence      prefix, caller, and the line as a value
+ *
+ * A key and a caller are 2 bytes length and bytes, a value 4 bytes length and its bytes, and everything else 8 bytes.
+ * Numbers are big-endian, ids and leases signed.
+ */
+import type { Caller } from '../../kv/contract/caller.ts';
+import type { KvRecord, Reply } from '../../kv/contract/operation.ts';
+import type { StateRow } from '../../kv/contract/state-row.ts';
+import type { ByteReader } from '../bytes/byte-reader.ts';
+import { isCaller } from '../names/callers.ts';
+import { ChunkedBytes } from '../bytes/chunked-bytes.ts';
+import { QuorateError } from '../errors.ts';
+import { unpackFrame } from '../frames/frame.ts';
+import { nullable, type Shape } from '../frames/shape.ts';
+import { reply } from '../messages/shared-shapes.ts';
+import { lenientDecoder } from '../bytes/text-coders.ts';
+
+export const FORMAT = 2;
+const FORMAT_BYTES = 1;
+export const LENGTH_BYTES = 4;
+
+/**
+ * Maximum size of a snapshot row, in bytes. The largest row is a stored reply: up to 8 MiB of records, plus a byte for
+ * each requested key that does not exist. The largest possible request, 16 MiB, can name five million keys.
+ */
+export const ROW_BYTES_MAX = 32 << 20;
+/**
+ * Maximum number of list elements in a stored reply; enough for a get of five million keys. A limit is needed because a
+ * decoded empty list takes about fifty times its encoded size.
+ */
+const REPLY_ELEMENTS_MAX = 1 << 23;
+
+export const KIND = {
+  scalars: 1,
+  lease: 2,
+  session: 3,
+  answered: 4,
+  record: 5,
+  put: 6,
+  delete: 7,
+  fence: 8,
+} as const satisfies Record<StateRow['type'], number>;
+
+export const keptReply: Shape<Reply | null> = nullable<Reply>(reply);
+
+/**
+ * Returns the rows of a stream that arrives in chunks of any size. Keys and values are views of the chunks.
+ *
+ * Throws a QuorateError with CORRUPT or FORMAT_UNSUPPORTED for an invalid stream, and cannot be used after that. It
+ * does not check whether the rows are consistent with each other.
+ */
+export class StateRowReader {
+  readonly #bytes = new ChunkedBytes();
+  /** What the stream contains next; `#expectedBytes` is its length. */
+  #expected: 'format' | 'length' | 'row' = 'format';
+  #expectedBytes = FORMAT_BYTES;
+  #hasScalars = false;
+
+  /** Whether the stream may end here. */
+  get isDone(): boolean {
+    return this.#hasScalars && this.#expected === 'length' && this.#bytes.length === 0;
+  }
+
+  push(chunk: Uint8Array): StateRow[] {
+    this.#bytes.append(chunk);
+    const rows: StateRow[] = [];
+    for (;;) {
+      const piece = this.#bytes.take(this.#expectedBytes);
+      if (piece === null) return rows;
+      const row = this.#read(piece);
+      if (row !== null) rows.push(row);
+    }
+  }
+
+  #read(piece: ByteReader): StateRow | null {
+    switch (this.#expected) {
+      case 'format':
+        checkFormat(piece.byte());
+        this.#expect('length', LENGTH_BYTES);
+        return null;
+      case 'length':
+        this.#expect('row', checkedLength(piece.uint32()));
+        return null;
+      case 'row': {
+        const row = decodeRow(piece);
+        if ((row.type === 'scalars') === this.#hasScalars) throw corrupt('scalars are the first row only');
+        this.#hasScalars = true;
+        this.#expect('length', LENGTH_BYTES);
+        return row;
+      }
+    }
+  }
+
+  #expect(what: 'length' | 'row', bytes: number): void {
+    this.#expected = what;
+    this.#expectedBytes = bytes;
+  }
+}
+
+function checkFormat(format: number): void {
+  if (format === FORMAT) return;
+  const message = `a snapshot of format ${format}; this version reads format ${FORMAT}`;
+  throw new QuorateError('FORMAT_UNSUPPORTED', message);
+}
+
+function checkedLength(length: number): number {
+  if (length > 0 && length <= ROW_BYTES_MAX) return length;
+  throw corrupt(`a row of ${length} bytes; the most is ${ROW_BYTES_MAX}`);
+}
+
+function decodeRow(reader: ByteReader): StateRow {
+  const kind = reader.byte();
+  const row = decodeFields(reader, kind);
+  if (reader.complete) return row;
+  throw corrupt(`a row of kind ${kind} is cut short, or something follows it`);
+}
+
+/** Decodes the fields of a row. The order of the properties in each object literal is the order of the bytes. */
+function decodeFields(reader: ByteReader, kind: number): StateRow {
+  switch (kind) {
+    case KIND.scalars:
+      return {
+        type: 'scalars',
+        appliedIndex: count(reader),
+        clusterTimeMs: count(reader),
+        revision: count(reader),
+        floor: count(reader),
+      };
+    case KIND.lease:
+      return {
+        type: 'lease',
+        id: reader.int64(),
+        ttlMs: count(reader),
+        deadlineMs: count(reader),
+        caller: caller(reader),
+      };
+    case KIND.session:
+      return {
+        type: 'session',
+        id: reader.int64(),
+        number: reader.int64(),
+        ttlMs: count(reader),
+        deadlineMs: count(reader),
+        acknowledgedThrough: count(reader),
+        caller: caller(reader),
+      };
+    case KIND.answered:
+      return {
+        type: 'answered',
+        session: reader.int64(),
+        sequence: count(reader),
+        reply: decodeReply(reader.bytes32()),
+      };
+    case KIND.fence:
+      return { type: 'fence', prefix: reader.bytes16(), caller: caller(reader), line: reader.bytes32() };
+    case KIND.record:
+      return { type: 'record', record: decodeRecord(reader) };
+    case KIND.put:
+      return {
+        type: 'put',
+        revision: count(reader),
+        lease: reader.int64(),
+        key: reader.bytes16(),
+        value: reader.bytes32(),
+      };
+    case KIND.delete:
+      return { type: 'delete', revision: count(reader), key: reader.bytes16() };
+    default:
+      throw corrupt(`row kind ${kind} is not known here`);
+  }
+}
+
+function decodeRecord(reader: ByteReader): KvRecord {
+  return {
+    createRevision: count(reader),
+    modRevision: count(reader),
+    version: count(reader),
+    lease: reader.int64(),
+    key: reader.bytes16(),
+    value: reader.bytes32(),
+  };
+}
+
+function decodeReply(frame: Uint8Array): Reply | null {
+  const limits = { frameBytesMax: frame.length, elementsMax: REPLY_ELEMENTS_MAX };
+  const decoded = unpackFrame(frame, keptReply, limits);
+  if (!decoded.ok) throw corrupt(`a reply that was kept: ${decoded.reason}`);
+  const [only, ...others] = decoded.value;
+  if (only === undefined || others.length > 0) throw corrupt('one reply is kept for a request');
+  return only;
+}
+
+function count(reader: ByteReader): number {
+  const value = reader.uint53();
+  if (value < 0) throw corrupt('a number beyond 2^53');
+  return value;
+}
+
+function caller(reader: ByteReader): Caller {
+  const text = lenientDecoder.decode(reader.bytes16());
+  if (isCaller(text)) return text;
+  throw corrupt('a row belongs to a caller');
+}
+
+function corrupt(flaw: string): QuorateError {
+  return new QuorateError('CORRUPT', `a snapshot cannot be read: ${flaw}`);
+}
