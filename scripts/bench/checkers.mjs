@@ -2,7 +2,7 @@
  * Measures the speed of the linearizability checkers on generated legal histories of concurrent clients: `npm run build
  * && node scripts/bench/checkers.mjs --operations 1000000`.
  *
- * The witness checks this number of operations; the search, and both together, check a tenth of it. Half of the
+ * The replay checks this number of operations; the search, and both together, check a tenth of it. Half of the
  * operations are reads. Values repeat, so a read's value alone does not determine its position. Exits with 1 if a
  * verdict is not `legal`.
  */
@@ -23,7 +23,7 @@ if (!Number.isSafeInteger(operationCount) || operationCount < 1) {
 }
 
 /** @type {Checkers} */
-const { checkBlackBox, checkWitness, judge } = await import(
+const { checkBlackBox, checkReplay, judge } = await import(
   new URL('../../dist/sim/linearizability/index.js', import.meta.url).href
 );
 
@@ -120,8 +120,8 @@ function measure(who, [count, keyCount, clientCount], check) {
 }
 
 const some = Math.ceil(operationCount / 10);
-measure('witness', [operationCount, 1, 50], ({ history, log }) => checkWitness(history, log).type);
-measure('witness', [operationCount, 1_000, 50], ({ history, log }) => checkWitness(history, log).type);
+measure('replay', [operationCount, 1, 50], ({ history, log }) => checkReplay(history, log).type);
+measure('replay', [operationCount, 1_000, 50], ({ history, log }) => checkReplay(history, log).type);
 measure('search', [some, 1, 5], ({ history }) => checkBlackBox(history).type);
 measure('search', [some, 100, 50], ({ history }) => checkBlackBox(history).type);
 measure('both', [some, 1, 50], ({ history, log }) => judge(history, log).verdict);

@@ -12,8 +12,8 @@ export async function connectOn(platform: Platform, url: string, options: Connec
   const seeds = new Set(parseEndpoints(textOf(url)).map(formatEndpoint));
   // A certificate or token may only be sent over TLS.
   const isSafe = isSecure(url) || tls !== null || accessToken !== null;
-  const line = isSafe ? { tls: tls ?? {}, token: accessToken } : null;
-  const driver = new Driver(platform, { ...engine, seeds: [...seeds] }, line);
+  const credentials = isSafe ? { tls: tls ?? {}, token: accessToken } : null;
+  const driver = new Driver(platform, { ...engine, seeds: [...seeds] }, credentials);
   if (!lazy) await firstWelcome(driver, timeoutMs, signal);
   return new Db(driver, timeoutMs, platform.who());
 }

@@ -41,8 +41,8 @@ declare class WebSocket {
 /** The WebSocket close code with which a node refuses credentials. A page cannot read the HTTP status 401. */
 const UNAUTHORIZED = 3000;
 
-const openSocket: OpenSocket = (url, subprotocol, events, line = null) => {
-  const socket = new WebSocket(url, offered(subprotocol, line));
+const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
+  const socket = new WebSocket(url, offered(subprotocol, credentials));
   socket.binaryType = 'arraybuffer';
   socket.addEventListener('open', () => events.opened());
   socket.addEventListener('message', ({ data }) => {

@@ -31,9 +31,9 @@ export async function connect(url: string, options: ConnectOptions = {}): Promis
   return await connectOn(node, url, options);
 }
 
-const openSocket: OpenSocket = (url, subprotocol, events, line = null) => {
-  const tls = line === null ? {} : certificates(line.tls);
-  const socket = new WebSocket(url, offered(subprotocol, line), {
+const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
+  const tls = credentials === null ? {} : certificates(credentials.tls);
+  const socket = new WebSocket(url, offered(subprotocol, credentials), {
     ...tls,
     perMessageDeflate: false,
     maxPayload: SERVER_FRAME_BYTES_MAX,

@@ -16,7 +16,7 @@ import { FAREWELL_MS } from '../engine/rules/timing.ts';
 import type { WatchStatus } from '../engine/watches.ts';
 import { nameOfWork } from '../engine/rules/work.ts';
 import type { Work } from '../engine/rules/work.ts';
-import { dialled, type Platform, type SecureLine, type Socket } from './platform.ts';
+import { dialled, type Platform, type Credentials, type Socket } from './platform.ts';
 
 /** The longest delay that `setTimeout` accepts, in milliseconds. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -41,7 +41,7 @@ export interface Stream {
 
 export class Driver {
   readonly #platform: Platform;
-  readonly #line: SecureLine | null;
+  readonly #credentials: Credentials | null;
   readonly #engine: Engine;
   readonly #sockets = new Map<ConnectionId, Socket>();
   readonly #streams = new Map<WatchId, (news: WatchNews) => void>();
@@ -56,10 +56,10 @@ export class Driver {
   #closed: Promise<void> | null = null;
   #lastSocketClosed: (() => void) | null = null;
 
-  /** `line` has the TLS certificates and the access token; null connects without TLS. */
-  constructor(platform: Platform, options: EngineOptions, line: SecureLine | null = null) {
+  /** `credentials` are the TLS certificates and the access token; null connects without TLS. */
+  constructor(platform: Platform, options: EngineOptions, credentials: Credentials | null = null) {
     this.#platform = platform;
-    this.#line = line;
+    this.#credentials = credentials;
     this.#engine = new Engine(options, platform.random);
   }
 
@@ -243,7 +243,7 @@ export class Driver {
   }
 
   #dial({ connection, address }: Dial): void {
-    const socket = dialled(this.#platform, this.#line, address, {
+    const socket = dialled(this.#platform, this.#credentials, address, {
       opened: () => {
         this.#engine.opened(connection);
         this.#flush();

@@ -35,18 +35,18 @@ export interface TracedCall {
 }
 
 /** Credentials for a connection with TLS. */
-export interface SecureLine {
+export interface Credentials {
   /** The folder of the certificates, or their content. */
   readonly tls: string | TlsOptions;
   readonly token: string | null;
 }
 
-/** Opens a WebSocket for binary frames. No event fires before it returns. `line` has the credentials for `wss:`. */
+/** Opens a WebSocket for binary frames. No event fires before it returns. `credentials` are for `wss:`. */
 export type OpenSocket = (
   url: string,
   subprotocol: string,
   events: SocketEvents,
-  line?: SecureLine | null,
+  credentials?: Credentials | null,
 ) => Socket;
 
 export interface Socket {
@@ -74,13 +74,13 @@ export interface SocketEvents {
 /** Opens a socket. If opening throws, as it does for an invalid address, that is reported as a `closed` event. */
 export function dialled(
   platform: Platform,
-  line: SecureLine | null,
+  credentials: Credentials | null,
   address: string,
   events: SocketEvents,
 ): Socket {
   try {
-    const scheme = line === null ? 'ws' : 'wss';
-    return platform.openSocket(`${scheme}://${address}`, CLIENT_SUBPROTOCOL, events, line);
+    const scheme = credentials === null ? 'ws' : 'wss';
+    return platform.openSocket(`${scheme}://${address}`, CLIENT_SUBPROTOCOL, events, credentials);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     platform.schedule(0, () => events.closed(`cannot open a WebSocket: ${why}`));
@@ -89,8 +89,8 @@ export function dialled(
 }
 
 /** Returns the WebSocket subprotocols to offer: the client protocol, and one that carries the access token, if any. */
-export function offered(subprotocol: string, line: SecureLine | null): string[] {
-  const token = line?.token ?? null;
+export function offered(subprotocol: string, credentials: Credentials | null): string[] {
+  const token = credentials?.token ?? null;
   return token === null ? [subprotocol] : [subprotocol, `${TOKEN_SUBPROTOCOL}${token}`];
 }
 

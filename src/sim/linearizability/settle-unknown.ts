@@ -7,9 +7,9 @@
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 import { leaseEnd, livesIn } from './lease-ends.ts';
 import { withNumbers } from './tickets.ts';
-import { lowerBoundOf } from './witness/lower-bound.ts';
-import type { LeaseEnd } from './witness/slots.ts';
-import type { Slot } from './witness/slot.ts';
+import { lowerBoundOf } from './replay/lower-bound.ts';
+import type { LeaseEnd } from './replay/slots.ts';
+import type { Slot } from './replay/slot.ts';
 
 export interface Settled {
   readonly history: History;
@@ -52,7 +52,7 @@ function settledEnds(
   const lives = livesIn(history);
   return ended.map(({ lease, deleted, revision, position }, number) => {
     const life = lives.get(lease);
-    // The history must mention the lease, because the witness checker has matched the puts that attached its keys.
+    // The history must mention the lease, because the replay checker has matched the puts that attached its keys.
     if (life === undefined)
       throw new Error(`keys are attached to lease ${lease}, but no write attached them`);
     const end = leaseEnd(lease, life.sinceMs, number);

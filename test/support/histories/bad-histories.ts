@@ -8,5 +8,5 @@ export interface BadHistory {
   readonly good: string;
 }
 
-/** `search`: the drawing has no log, so the witness is not used. */
-export type SeenBy = 'both' | 'search' | 'witness';
+/** `search`: the drawing has no log, so the replay is not used. */
+export type SeenBy = 'both' | 'search' | 'replay';

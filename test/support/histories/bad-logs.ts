@@ -4,7 +4,7 @@ import type { BadHistory } from './bad-histories.ts';
 export const BAD_LOGS: readonly BadHistory[] = [
   {
     law: 'what was acknowledged is in the log',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
       log  put x=1`,
@@ -14,7 +14,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'no revision is used twice',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2]
       b    [put y=1 @2]
@@ -26,7 +26,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'revisions have no gaps',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @4]
       log  put x=1; put x=2`,
@@ -36,7 +36,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'what was asked for once is applied once',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @4]
       log  put x=1; put x=1; put x=2`,
@@ -46,7 +46,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'what failed is not in the log',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 failed]
       log  put x=1; put x=2`,
@@ -56,7 +56,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'nothing comes from nowhere',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2]
       log  put x=1; put y=9`,
@@ -66,7 +66,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'the log keeps real time',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @3]
       b                 [put x=2 @2]
@@ -78,7 +78,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'a read is not from before what had finished, even if the value is the same',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put y=1 @3] [get x=1 @2]
       log  put x=1; put y=1`,
@@ -88,7 +88,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'an unheard write stands in the log once',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 …)
       log  put x=1; put x=1`,
@@ -98,7 +98,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'an unheard write stands behind what had finished when it was called',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @3]
       b                 [put y=1 …)
@@ -110,7 +110,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'a refusal is what the log says it was',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 if ver 1 ! 1 @2]
       b    [put x=3 …)
@@ -122,7 +122,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'a local read is true of the revision it states',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
       b                              [local x=2 @2]
@@ -134,7 +134,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'a local read is old at worst, not from the future',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a                     [put x=1 @2]
       b      [local x=1 @2]
@@ -146,7 +146,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'a read is of the level asked for',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [weak x=1 @2]
       log  put x=1`,
@@ -156,7 +156,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'a read keeps its least revision',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [min 3 local x=1 @2]
       log  put x=1; put x=2`,
@@ -166,7 +166,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'a read of the past is true of it',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [as of 2 get x=2 @3]
       log  put x=1; put x=2`,
@@ -176,7 +176,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'the past below the floor is refused',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [compact 3 @3] [put y=1 @4] [as of 2 get x=1 @4]
       log  put x=1; put x=2; compact 3; put y=1`,
@@ -186,7 +186,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'the past is readable above the floor',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3] [compact 2 @3] [as of 2 get x ! compacted 2 @3]
       log  put x=1; put x=2; compact 2`,
@@ -196,7 +196,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'the future is refused only while it is the future',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [as of 2 get x ! future 2 @2]
       log  put x=1`,
@@ -206,7 +206,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'terms do not go back along the log',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
       log  4/2 put x=1; 5/1 put x=2`,
@@ -216,7 +216,7 @@ export const BAD_LOGS: readonly BadHistory[] = [
   },
   {
     law: 'an index is committed once',
-    seenBy: 'witness',
+    seenBy: 'replay',
     bad: `
       a    [put x=1 @2] [put x=2 @3]
       log  4/1 put x=1; 4/1 put x=2`,

@@ -2,7 +2,7 @@
 import { WebSocket } from 'ws';
 
 import { platformWith } from '../../../src/client/requests/platform.ts';
-import type { Platform, SecureLine, Socket, SocketEvents } from '../../../src/client/requests/platform.ts';
+import type { Platform, Credentials, Socket, SocketEvents } from '../../../src/client/requests/platform.ts';
 import { readTlsFolder } from '../../../src/client/tls-folder.ts';
 
 const HANDSHAKE_MS = 1_000;
@@ -16,7 +16,7 @@ export const nodePlatform: Platform = {
 class TestSocket implements Socket {
   readonly #socket: WebSocket;
 
-  constructor(url: string, subprotocol: string, events: SocketEvents, line: SecureLine | null) {
+  constructor(url: string, subprotocol: string, events: SocketEvents, line: Credentials | null) {
     const { ca, cert, key } = typeof line?.tls === 'string' ? readTlsFolder(line.tls) : {};
     const socket = new WebSocket(url, [subprotocol], {
       ca,

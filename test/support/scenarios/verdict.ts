@@ -4,8 +4,8 @@
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
 import { judge } from '../../../src/sim/linearizability/index.ts';
 import type { CommittedLog, History } from '../../../src/sim/linearizability/index.ts';
-import { isOfNode } from '../../../src/sim/linearizability/witness/node-writes.ts';
-import { SessionReplay } from '../../../src/sim/linearizability/witness/session-replay.ts';
+import { isOfNode } from '../../../src/sim/linearizability/replay/node-writes.ts';
+import { SessionReplay } from '../../../src/sim/linearizability/replay/session-replay.ts';
 
 /** Returns one sentence for each violation. If there is none, the history is correct. */
 export function judgeHistory(history: History, log: CommittedLog): readonly string[] {

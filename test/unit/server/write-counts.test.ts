@@ -13,7 +13,7 @@ const VOTE: PeerMessage = {
 };
 
 /** n1 with `writes` writes on its disk. */
-class Witnessing {
+class CountingNode {
   readonly clock = new ManualClock();
   readonly counts: WriteCounts;
   readonly log = { writes: 0 };
@@ -50,14 +50,14 @@ class Witnessing {
 }
 
 test('a node reports the number of its durable writes first on each link, and twice a second', () => {
-  const n1 = new Witnessing(812);
+  const n1 = new CountingNode(812);
   expect(n1.said).toEqual([{ type: 'durableWrites', writes: 812 }]);
   n1.clock.advance(500);
   expect(n1.said).toHaveLength(2);
 });
 
 test('a peer that is new since the start first gets the number that the node found on its disk', () => {
-  const n1 = new Witnessing(790);
+  const n1 = new CountingNode(790);
   n1.log.writes = 5_000;
   n1.counts.admit({ type: 'peerUp', peer: nodeId('n3'), client: '' });
   expect(n1.said.at(-1)).toEqual({ type: 'durableWrites', writes: 790 });
@@ -68,14 +68,14 @@ test('a peer that is new since the start first gets the number that the node fou
 });
 
 test('the numbers of the other nodes are stored when they have changed', () => {
-  const n1 = new Witnessing(1);
+  const n1 = new CountingNode(1);
   n1.hears({ type: 'durableWrites', writes: 20 });
   n1.clock.advance(30_000);
   expect(n1.saved).toEqual([{ n2: 20 }]);
 });
 
 test('they are stored one at a time, however long the disk takes, and then with their current values', async () => {
-  const n1 = new Witnessing(1);
+  const n1 = new CountingNode(1);
   const stored = new Deferred<void>();
   n1.stores = stored.promise;
   for (const writes of [20, 21, 22]) {
@@ -90,7 +90,7 @@ test('they are stored one at a time, however long the disk takes, and then with 
 });
 
 test('votes and acknowledgements of an older copy do not count, also after a restart of this node', () => {
-  const n1 = new Witnessing(1, { n2: 20 });
+  const n1 = new CountingNode(1, { n2: 20 });
   expect(n1.hears({ type: 'durableWrites', writes: 19 }, VOTE)).not.toContain(VOTE);
   expect(n1.said.at(-1)).toEqual({ type: 'rememberedWrites', writes: 20 });
   expect(n1.hears(VOTE)).toEqual([]);
@@ -98,7 +98,7 @@ test('votes and acknowledgements of an older copy do not count, also after a res
 });
 
 test('a node that runs on an older copy learns that from a peer that remembers more writes', () => {
-  const n1 = new Witnessing(19);
+  const n1 = new CountingNode(19);
   n1.hears({ type: 'rememberedWrites', writes: 19 });
   expect(n1.olderThan).toEqual([]);
   n1.hears({ type: 'rememberedWrites', writes: 20 });
@@ -106,7 +106,7 @@ test('a node that runs on an older copy learns that from a peer that remembers m
 });
 
 test('a node without a log reports no number, and ignores that of others', () => {
-  const n1 = new Witnessing(null);
+  const n1 = new CountingNode(null);
   n1.hears({ type: 'rememberedWrites', writes: 20 });
   expect([n1.said, n1.olderThan]).toEqual([[], []]);
 });

@@ -4,7 +4,7 @@
  * (simulator) time, with an allowance for slow clocks.
  */
 import type { LogIndex } from '../../../raft/index.ts';
-import { lowerBoundOf } from '../../linearizability/witness/lower-bound.ts';
+import { lowerBoundOf } from '../../linearizability/replay/lower-bound.ts';
 import { LawBroken, type Law, type Observation } from '../model/law.ts';
 
 /**

@@ -11,7 +11,7 @@
  */
 import type { LeaseOperation, Operation } from '../../../kv/contract/operation.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
-import { LeaseReplay } from '../../linearizability/witness/lease-replay.ts';
+import { LeaseReplay } from '../../linearizability/replay/lease-replay.ts';
 import { LawBroken } from '../model/law.ts';
 
 /** An entry of the log with the time at which it was first applied. */

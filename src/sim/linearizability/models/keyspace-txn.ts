@@ -100,7 +100,7 @@ function refusedTxn(
   { at, cause }: FailedOutput,
   steps: Steps,
 ): KeyspaceState | null {
-  // Accept DUPLICATE_KEY (a key is written twice) without a check here, because the witness checker verifies it.
+  // Accept DUPLICATE_KEY (a key is written twice) without a check here, because the replay checker verifies it.
   if (cause.type === 'duplicate') return state;
   const path = [...at.matchAll(/(do|otherwise)\[(\d+)\]/gu)];
   let met: KeyspaceState = state;

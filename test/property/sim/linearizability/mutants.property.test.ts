@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { checkBlackBox, checkWitness, judge } from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkReplay, judge } from '../../../../src/sim/linearizability/index.ts';
 import type { History } from '../../../../src/sim/linearizability/index.ts';
 import { leaseEnds } from '../../../../src/sim/linearizability/lease-ends.ts';
 import { keyspaceCall } from '../../../../src/sim/linearizability/models/keyspace-calls.ts';
@@ -68,7 +68,7 @@ describe('a legal history with one wrong change', () => {
     const plain: readonly Mutation[] = ['contentsOfAnother', 'appliedYetFailed', 'lostFromLog', 'twiceInLog'];
     fc.assert(
       fc.property(mutants(heardExecution(60), plain), ({ mutant: { history, log } }) => {
-        expect(checkWitness(history, log).type).toBe('illegal');
+        expect(checkReplay(history, log).type).toBe('illegal');
       }),
       { numRuns: RUNS / 4 },
     );

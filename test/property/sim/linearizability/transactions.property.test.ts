@@ -92,7 +92,7 @@ describe('transactions, reads of earlier revisions and compactions', () => {
         const forged = forgePast(operation);
         if (forged === null) continue;
         told += 1;
-        expect(judge(history.with(at, forged), log).witness.type).toBe('illegal');
+        expect(judge(history.with(at, forged), log).replay.type).toBe('illegal');
       }
     }
     expect(told).toBeGreaterThan(10);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { checkBlackBox, checkWitness, judge } from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkReplay, judge } from '../../../../src/sim/linearizability/index.ts';
 import { BAD_HISTORIES } from '../../../support/histories/all.ts';
 import { parseDrawing } from '../../../support/histories/notation.ts';
 
@@ -8,13 +8,13 @@ const withLog = BAD_HISTORIES.filter(({ seenBy }) => seenBy !== 'search');
 
 describe('invalid histories', () => {
   it.each(BAD_HISTORIES)('the search checks: $law', ({ bad, good, seenBy }) => {
-    expect(checkBlackBox(parseDrawing(bad).history).type).toBe(seenBy === 'witness' ? 'legal' : 'illegal');
+    expect(checkBlackBox(parseDrawing(bad).history).type).toBe(seenBy === 'replay' ? 'legal' : 'illegal');
     expect(checkBlackBox(parseDrawing(good).history)).toEqual({ type: 'legal' });
   });
 
   it.each(withLog)('the order checker checks: $law', ({ bad, good }) => {
-    expect(witnessed(bad).type).toBe('illegal');
-    expect(witnessed(good)).not.toHaveProperty('violations');
+    expect(replayed(bad).type).toBe('illegal');
+    expect(replayed(good)).not.toHaveProperty('violations');
   });
 
   it.each(withLog)('both together check without a contradiction: $law', ({ bad, good }) => {
@@ -28,9 +28,9 @@ describe('invalid histories', () => {
   });
 });
 
-function witnessed(drawing: string): ReturnType<typeof checkWitness> {
+function replayed(drawing: string): ReturnType<typeof checkReplay> {
   const { history, log } = parseDrawing(drawing);
-  return checkWitness(history, log ?? []);
+  return checkReplay(history, log ?? []);
 }
 
 function judged(drawing: string): ReturnType<typeof judge> {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { KvRecord, Operation } from '../../../../src/kv/contract/operation.ts';
-import { checkBlackBox, checkWitness } from '../../../../src/sim/linearizability/index.ts';
+import { checkBlackBox, checkReplay } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { settleUnknown } from '../../../../src/sim/linearizability/settle-unknown.ts';
 import type { Settled } from '../../../../src/sim/linearizability/settle-unknown.ts';
-import { positionOfChange } from '../../../../src/sim/linearizability/witness/slots.ts';
+import { positionOfChange } from '../../../../src/sim/linearizability/replay/slots.ts';
 import { bytes, put, request } from '../../kv/store.ts';
 import type { Request } from '../../../../src/kv/contract/request.ts';
 
@@ -60,7 +60,7 @@ const Y = record('y', 3);
 
 test('the keys of a lease exist until it ends in the log, and are deleted in one revision', () => {
   const history = [...WRITES, read(3, 3, X, Y), read(4, 4, null, null)];
-  expect(checkWitness(history, LOG).type).toBe('legal');
+  expect(checkReplay(history, LOG).type).toBe('legal');
 });
 
 test.each([
@@ -68,7 +68,7 @@ test.each([
   ['a revision for each key', read(4, 5, null, null)],
   ['a key that says nothing of its lease', read(3, 3, record('x', 2, 0n), Y)],
 ])('%s is a violation', (_what, answer) => {
-  expect(checkWitness([...WRITES, answer], LOG).type).toBe('illegal');
+  expect(checkReplay([...WRITES, answer], LOG).type).toBe('illegal');
 });
 
 test('in the search without a log, a lease may end at any time, and keys without a lease stay', () => {
@@ -103,9 +103,9 @@ test('the search uses the end of a lease from the log, neither earlier nor later
 });
 
 function settled(history: readonly ClientOperation[], log: readonly CommittedEntry[]): Settled {
-  const witness = checkWitness(history, log);
-  if (witness.type === 'illegal') throw new Error('the log bears it out');
-  return settleUnknown(history, witness);
+  const replay = checkReplay(history, log);
+  if (replay.type === 'illegal') throw new Error('the log bears it out');
+  return settleUnknown(history, replay);
 }
 
 function open(ttlMs: number): Operation {
@@ -136,8 +136,8 @@ test('a transaction that attaches keys to an ended lease is refused and does not
     operation: txn,
     outcome: { type: 'ok', output },
   };
-  expect(checkWitness([refused, read(3, 1, null, null)], logOf(txn)).type).toBe('legal');
-  expect(checkWitness([refused], logOf(GRANT, txn)).type).toBe('illegal');
+  expect(checkReplay([refused, read(3, 1, null, null)], logOf(txn)).type).toBe('legal');
+  expect(checkReplay([refused], logOf(GRANT, txn)).type).toBe('illegal');
 });
 
 test('a session above the limit is refused, and a write in it is not applied', () => {
@@ -145,7 +145,7 @@ test('a session above the limit is refused, and a write in it is not applied', (
   const told = [wrote(1, put('x', '1'), 2)];
   const opened = [open(9_000), open(1_000), open(5_000)];
   const two = { sessionsMax: 2 };
-  expect(checkWitness(told, logOf(...opened, inSession(long)), two).type).toBe('legal');
-  expect(checkWitness(told, logOf(...opened, inSession(short)), two).type).toBe('illegal');
-  expect(checkWitness(told, logOf(...opened, inSession(short))).type).toBe('legal');
+  expect(checkReplay(told, logOf(...opened, inSession(long)), two).type).toBe('legal');
+  expect(checkReplay(told, logOf(...opened, inSession(short)), two).type).toBe('illegal');
+  expect(checkReplay(told, logOf(...opened, inSession(short))).type).toBe('legal');
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { checkWitness } from '../../../../src/sim/linearizability/index.ts';
+import { checkReplay } from '../../../../src/sim/linearizability/index.ts';
 import type { History } from '../../../../src/sim/linearizability/index.ts';
 import { settleUnknown } from '../../../../src/sim/linearizability/settle-unknown.ts';
 import { parseDrawing } from '../../../support/histories/notation.ts';
@@ -8,10 +8,9 @@ import { parseDrawing } from '../../../support/histories/notation.ts';
 /** Returns the history for the order checker, with unknown results resolved from the log. */
 function settled(drawing: string): History {
   const { history, log } = parseDrawing(drawing);
-  const witness = checkWitness(history, log ?? []);
-  if (witness.type === 'illegal')
-    throw new Error(witness.violations.map(({ message }) => message).join('\n'));
-  return settleUnknown(history, witness).history;
+  const replay = checkReplay(history, log ?? []);
+  if (replay.type === 'illegal') throw new Error(replay.violations.map(({ message }) => message).join('\n'));
+  return settleUnknown(history, replay).history;
 }
 
 it('an unknown write must have returned before the first of all later changes did', () => {

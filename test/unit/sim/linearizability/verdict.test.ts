@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import {
   checkBlackBox,
-  checkWitness,
+  checkReplay,
   judge,
   MalformedHistory,
 } from '../../../../src/sim/linearizability/index.ts';
@@ -50,14 +50,14 @@ describe('a log position before the call of an unknown write', () => {
     const { history, log } = parseDrawing(`
       a    [put x=1 @2] [put x=2 @3] [put y=1 @4] [compact 2 …)
       log  put x=1; put x=2; compact 2; put y=1`);
-    expect(checkWitness(history, log ?? []).type).toBe('legal');
+    expect(checkReplay(history, log ?? []).type).toBe('legal');
   });
 
   it('is a violation for any other write', () => {
     const { history, log } = parseDrawing(`
       a    [put x=1 @2] [put x=2 @3] [put y=1 @5] [put z=1 …)
       log  put x=1; put x=2; put z=1; put y=1`);
-    expect(checkWitness(history, log ?? [])).toMatchObject({
+    expect(checkReplay(history, log ?? [])).toMatchObject({
       type: 'illegal',
       violations: [{ law: 'real-time order' }],
     });
@@ -143,7 +143,7 @@ describe('an invalid recording is refused, not checked', () => {
     ],
   ])('%s', (message, history) => {
     expect(() => checkBlackBox(history)).toThrow(MalformedHistory);
-    expect(() => checkWitness(history, [])).toThrow(message);
+    expect(() => checkReplay(history, [])).toThrow(message);
   });
 
   it('but a client that gave up may continue', () => {
@@ -156,7 +156,7 @@ describe('an invalid recording is refused, not checked', () => {
 
   it('the order checker requires revisions', () => {
     const { history } = parseDrawing('a [put x=1]');
-    expect(() => checkWitness(history, [])).toThrow(/the witness needs the revision of every reply/u);
+    expect(() => checkReplay(history, [])).toThrow(/the replay needs the revision of every reply/u);
   });
 });
 
@@ -168,7 +168,7 @@ describe('the order checker', () => {
       c                                  [put x=1 …)
       log  put x=1; put y=1; put x=1`);
 
-    expect(checkWitness(history.toReversed(), log ?? [])).toMatchObject({ type: 'legal' });
+    expect(checkReplay(history.toReversed(), log ?? [])).toMatchObject({ type: 'legal' });
   });
 
   it.each([
@@ -202,7 +202,7 @@ describe('the order checker', () => {
       c                                      [free a no @1]
       log  fence a by b; free a; free a; free a`);
 
-    expect(checkWitness(history, log ?? [])).toMatchObject({
+    expect(checkReplay(history, log ?? [])).toMatchObject({
       type: 'illegal',
       violationCount: 1,
       violations: [{ law: 'reply as replayed', callIds: [3] }],
@@ -217,7 +217,7 @@ describe('the order checker', () => {
       a    [put x=1 @2] [put x=2 @3]
       log  ${log}`);
 
-    expect(checkWitness(drawn.history, drawn.log ?? [])).toMatchObject({
+    expect(checkReplay(drawn.history, drawn.log ?? [])).toMatchObject({
       type: 'illegal',
       violations: [{ law: 'log in order' }],
     });
@@ -229,7 +229,7 @@ describe('the order checker', () => {
       log  put x=1; put x=2`);
     const back = (log ?? []).map((entry, at) => ({ ...entry, clusterTimeMs: 9 - at }));
 
-    expect(checkWitness(history, back)).toMatchObject({
+    expect(checkReplay(history, back)).toMatchObject({
       type: 'illegal',
       violations: [{ law: 'log in order' }],
     });

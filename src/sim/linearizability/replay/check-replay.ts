@@ -24,23 +24,23 @@ import type { Slot } from './slot.ts';
 import { Findings } from './violation.ts';
 import type { Violation } from './violation.ts';
 
-export type WitnessVerdict =
+export type ReplayVerdict =
   /** The history is legal. `slots` lists the log's requests, each with the client operation that sent it. */
   | { readonly type: 'legal'; readonly slots: readonly Slot[]; readonly leaseEnds: readonly LeaseEnd[] }
   | { readonly type: 'illegal'; readonly violations: readonly Violation[]; readonly violationCount: number };
 
-export interface WitnessOptions {
+export interface ReplayOptions {
   /** The most sessions that the cluster allows. The replay needs it to refuse the same sessions. @default 10,000 */
   readonly sessionsMax?: number;
 }
 
 const SESSIONS_MAX = 10_000;
 
-export function checkWitness(
+export function checkReplay(
   history: History,
   log: CommittedLog,
-  { sessionsMax = SESSIONS_MAX }: WitnessOptions = {},
-): WitnessVerdict {
+  { sessionsMax = SESSIONS_MAX }: ReplayOptions = {},
+): ReplayVerdict {
   checkAssumptions(history);
   const findings = new Findings();
   checkLogOrder(log, findings);
@@ -65,9 +65,7 @@ function acknowledged(history: History): AckedWrite[] {
     if (write.type !== 'write' || write.outcome.type !== 'ok') continue;
     const reply = write.outcome.output;
     if (reply.revision === UNSTATED) {
-      throw new MalformedHistory(
-        `the witness needs the revision of every reply: ${describeOperation(write)}`,
-      );
+      throw new MalformedHistory(`the replay needs the revision of every reply: ${describeOperation(write)}`);
     }
     acked.push({ write, reply });
   }

@@ -25,9 +25,7 @@ export function answeredReads(history: History): AnsweredRead[] {
     if (read.type !== 'read' || read.outcome.type !== 'ok') continue;
     const answer = read.outcome.output;
     if (answer.revision === UNSTATED) {
-      throw new MalformedHistory(
-        `the witness needs the revision of every answer: ${describeOperation(read)}`,
-      );
+      throw new MalformedHistory(`the replay needs the revision of every answer: ${describeOperation(read)}`);
     }
     reads.push({ read, answer, shown: shownRevision(read, answer) });
   }

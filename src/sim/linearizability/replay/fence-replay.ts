@@ -1,4 +1,4 @@
-/** An independent, minimal implementation of fences and tickets, for the witness checker's replay of the log. */
+/** An independent, minimal implementation of fences and tickets, for the replay checker's replay of the log. */
 import type { FenceOperation, Reply, Revision, WriteOperation } from '../../../kv/contract/operation.ts';
 import { linesOver, ticketDigits } from '../history/fenced-lines.ts';
 import { bytesText } from '../history/text.ts';

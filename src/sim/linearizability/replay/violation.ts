@@ -1,8 +1,8 @@
 /**
- * The violations that the witness checker, which replays the log, can find. Keep the names of the laws stable, because
+ * The violations that the replay checker, which replays the log, can find. Keep the names of the laws stable, because
  * reports and tests use them.
  */
-export type WitnessLaw =
+export type ReplayLaw =
   /** Along the log, the index increases, and term and cluster time never decrease. */
   | 'log in order'
   /** Every acknowledged write is in the log, at its revision. */
@@ -27,7 +27,7 @@ export type WitnessLaw =
   | 'real-time order';
 
 export interface Violation {
-  readonly law: WitnessLaw;
+  readonly law: ReplayLaw;
   readonly message: string;
   readonly callIds: readonly number[];
 }
@@ -37,7 +37,7 @@ export class Findings {
   readonly violations: Violation[] = [];
   count = 0;
 
-  add(law: WitnessLaw, message: string, callIds: readonly number[] = []): void {
+  add(law: ReplayLaw, message: string, callIds: readonly number[] = []): void {
     this.count += 1;
     if (this.violations.length < KEPT) this.violations.push({ law, message, callIds });
   }
