@@ -160,8 +160,8 @@ export class Access {
   }
 
   /**
-   * Returns the caller that the client certificate names, or else the access token. Returns null if the request has
-   * neither a valid certificate nor a valid token.
+   * Returns the client's identity: the name in its certificate or, without a valid certificate, the name of its access
+   * token. Returns null if the request has neither a valid certificate nor a valid token.
    */
   callerOf(request: Pick<IncomingMessage, 'headers' | 'socket'>): ClientCaller | null {
     const shown = this.#clientCertificateOf(request);
@@ -173,17 +173,20 @@ export class Access {
     return this.holderOf(request);
   }
 
-  /** Returns the owner of the request's token, or null if no token is accepted. */
+  /** Returns the caller that owns the request's access token, or null if the token is missing or unknown. */
   holderOf({ headers }: Pick<IncomingMessage, 'headers'>): ClientCaller | null {
     const token = tokenIn(headers);
     const name = token === null ? null : this.#tokenFile.value.holderOf(token);
     return name === null ? null : callerNamed('token', name);
   }
 
-  /** Returns true if the token has this name. Otherwise the attempt is recorded like a request with an unknown token. */
+  /**
+   * Checks an etcd login, in which the user is a token's name and the password is the token. Returns true if they
+   * match. A mismatch is recorded as a failed authentication.
+   */
   readonly logIn = (name: string, token: string, address: string): boolean => {
     if (this.#tokenFile.value.holderOf(token) === name) return true;
-    // The name is not logged, because a user may have entered the token in its place.
+    // Do not log the user name: the user may have typed the secret token into the name field.
     this.#recordRefusal('token', address, 'a client of etcd sent a wrong user or password');
     return false;
   };
@@ -243,8 +246,8 @@ export class Access {
   }
 
   /**
-   * Polls the certificate and token files until `stop`. Calls `renewed` after a file has changed, and when a client's
-   * certificate has expired.
+   * Polls the certificate and token files until `stop` is called. Calls `renewed` when a file has changed or a client's
+   * certificate has expired, so that open connections can be authenticated again.
    */
   follow(clock: Pick<Clock, 'schedule'>, renewed: () => void): void {
     this.#tellOperators();
@@ -256,7 +259,7 @@ export class Access {
       }
       if (changed.has(this.#tokenFile)) this.#log.info({}, 'access tokens reloaded');
       const hasEnded = this.#firstEndsAt <= Date.now();
-      // `renewed` authenticates all open connections again, which recomputes `#firstEndsAt` from the remaining ones.
+      // Reset the earliest expiry time. `renewed` authenticates all open connections again, which recomputes the value.
       if (hasEnded) this.#firstEndsAt = Number.POSITIVE_INFINITY;
       if (changed.size > 0 || hasEnded) renewed();
       this.#tellOperators();
@@ -274,8 +277,8 @@ export class Access {
   }
 
   /**
-   * Logs a warning if every user of the machine can read the private key. This is no error, because Kubernetes mounts
-   * secrets world-readable, and the container has no other users.
+   * Logs a warning if every user of the machine can read the private key. This is only a warning, because Kubernetes
+   * mounts secrets world-readable, and the container has no other users.
    */
   #warnOfPublicKey(): void {
     if (!this.#keys.isKeyPublic) return;

@@ -1,10 +1,10 @@
 /**
- * Determines the caller of each request. A proxy sends the requests of many clients. If it is listed in
- * `trustedProxies`, the client is the caller, not the proxy:
+ * Determines the caller of each request: the client identity to which rights and limits apply. If the request comes
+ * through a proxy that is listed in `trustedProxies`, the caller is the client behind the proxy:
  *
- *   sender                            caller
- *   a client                          its certificate, else its token, else its address
- *   a listed proxy                    the token in the request, else the address in `X-Forwarded-For`
+ *   sender                            the caller is the first of these that is available
+ *   a client                          its certificate, its token, its address
+ *   a listed proxy                    the token in the request, the address in `X-Forwarded-For`
  *   a listed proxy without header     as for a client
  *
  * HAProxy writes the header with `option forwardfor`, nginx with `$proxy_add_x_forwarded_for`. Each proxy appends the
@@ -31,17 +31,19 @@ export class Callers {
     this.#proxies = new Proxies(proxies);
   }
 
-  /** Returns the caller of the request, and remembers it for `hasChanged`. */
+  /** Returns the caller (client identity) of the request, and remembers the result for `hasChanged`. */
   of(request: Request): ClientCaller {
     const caller = this.#find(request);
-    // Without credentials the caller cannot change, and an entry for each call of an etcd client is expensive.
+    // Remember the caller only if authentication is on. Without authentication the caller cannot change, and adding a
+    // map entry for every etcd call is expensive.
     if (this.#access !== null) this.#known.set(request, caller);
     return caller;
   }
 
   /**
-   * Returns true if the request now has a different caller than `of` returned. This happens if a client sent both a
-   * certificate and a token, and the certificate was revoked: its connection must not keep the certificate's rights.
+   * Returns true if the request's caller has changed since `of` was called. For example, a client sent both a
+   * certificate and a token, and the certificate was then revoked. Its connection must not keep the certificate's
+   * rights.
    */
   hasChanged(request: Request): boolean {
     const known = this.#known.get(request);
@@ -49,8 +51,8 @@ export class Callers {
   }
 
   #find(request: Request): ClientCaller {
-    // For a forwarded request only the token counts, even if `X-Forwarded-For` has no valid address. The client must
-    // not get the rights of the proxy's certificate.
+    // Ignore the certificate of a request that a proxy has forwarded, even if `X-Forwarded-For` has no valid address.
+    // The certificate is the proxy's, and the client must not get the proxy's rights.
     const named = this.#proxies.isForOthers(request)
       ? this.#access?.holderOf(request)
       : this.#access?.callerOf(request);
@@ -58,7 +60,8 @@ export class Callers {
   }
 
   /**
-   * Returns the client's IP address for logs. An IPv6 address is complete, whereas a caller has only its /64 network.
+   * Returns the client's full IP address, for logs. A caller name, in contrast, contains only the /64 network of an
+   * IPv6 address.
    */
   addressOf(request: Request): string {
     return this.#proxies.addressOf(request);

@@ -1,4 +1,7 @@
-/** Reads files that control access. If every user of the machine can write such a file, every user can gain access. */
+/**
+ * Reads files that control access, such as keys and tokens. A world-writable file is refused, because any user of the
+ * machine could edit it to gain access.
+ */
 import { open } from 'node:fs/promises';
 import { QuorateError } from '../../wire/errors.ts';
 

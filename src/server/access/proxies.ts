@@ -1,4 +1,4 @@
-/** The proxies in `trustedProxies`, and the addresses of the clients behind them (callers.ts). */
+/** Recognizes the proxies in `trustedProxies`, and finds the address of the client behind a proxy (see callers.ts). */
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 import { plainAddress } from '../../wire/names/networks.ts';
@@ -8,7 +8,7 @@ type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
 export class Proxies {
   readonly #listed = new BlockList();
 
-  /** `listed` has addresses, and networks in the form `10.0.0.0/8`. */
+  /** `listed` contains the trusted proxies: IP addresses, and networks in the form `10.0.0.0/8`. */
   constructor(listed: readonly string[]) {
     for (const each of listed) {
       const [network = '', bits] = each.split('/');

@@ -1,6 +1,7 @@
 /**
  * Decides which certificates are accepted: those signed by one of our CAs, not expired and not revoked. OpenSSL checks
- * a connection only when it begins. This check can be repeated after the files have changed.
+ * a certificate only during the handshake. This module can check an open connection again after the CA file or the
+ * revocation list has changed.
  */
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';

@@ -3,7 +3,7 @@ import type { Logger } from '../contract/logger.ts';
 
 export type Credential = 'none' | 'certificate' | 'token';
 
-/** The minimum number of calls of `look` between two log lines. */
+/** Rate-limits the warning about failed authentications: it is logged at most once in this many calls of `look`. */
 const QUIET_LOOKS = 30;
 
 export class Unauthenticated {
@@ -29,8 +29,8 @@ export class Unauthenticated {
   }
 
   /**
-   * Logs the failed authentications since the last log line, if there were any, but at most once in 30 calls. Call it
-   * at regular intervals.
+   * Logs a summary of the failed authentications since the last summary, if there were any. Call it at regular
+   * intervals; it logs at most once in 30 calls.
    */
   look(): void {
     if (this.#quietLooks > 0) this.#quietLooks -= 1;
