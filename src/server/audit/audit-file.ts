@@ -13,7 +13,7 @@ import type { Logger } from '../contract/logger.ts';
 const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
 
-/** The limit for buffered lines that are not written yet. A larger line is accepted if the buffer is empty. */
+/** The maximum total size of lines that wait to be written. An empty buffer accepts one line of any size. */
 export const WAITING_BYTES_MAX = 4 * 1_024 * 1_024;
 const RETRY_MS: Millis = 1_000;
 const STOP_MS_MAX: Millis = 1_000;
@@ -131,7 +131,7 @@ export class AuditFile {
   }
 
   /**
-   * Removes the lines that were written completely from the buffer. A partly written line stays and is retried as a
+   * Removes the completely written lines from the buffer. A partly written line stays in the buffer and is retried as a
    * whole, because the next attempt may write to a new file.
    */
   #took(bytes: number): void {

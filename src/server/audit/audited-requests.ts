@@ -29,7 +29,7 @@ export interface AuditedSender extends Pick<AuditRecord, 'address'> {
 interface Action extends Omit<AuditRecord, 'outcome'> {
   /**
    * Set if the write revokes a lease that this node does not know: the lease may not exist, or this node may be behind.
-   * Such a write is audited only if it was applied or its outcome is unknown.
+   * The audit record is then omitted if the write turns out not to be applied.
    */
   readonly isDoubtful?: true;
 }
@@ -59,7 +59,10 @@ export class AuditedRequests {
     this.#writes = writes;
   }
 
-  /** Records a refusal if the caller lacks a right or does not own the session. Other refusals are ignored. */
+  /**
+   * Records a refused request if the reason is a missing right, or a session that belongs to another caller. Refusals
+   * for other reasons are not audited.
+   */
   refused({ caller, address }: AuditedSender, operation: string, { code, missing = null }: Refusal): void {
     if (code !== 'PERMISSION_DENIED' && code !== 'SESSION_NOT_OWNED') return;
     const keys = missing !== null && 'keys' in missing ? { keys: [keysText(missing.keys)] } : {};
@@ -96,7 +99,9 @@ export class AuditedRequests {
     this.#ended(request, { outcome: outcomeWithoutAnswer(request), code: 'ABORTED' });
   }
 
-  /** Records all audited writes that are still open. Called when the loop has halted and will never answer them. */
+  /**
+   * Records all audited writes that are still unanswered. Called when the node's event loop has stopped permanently.
+   */
   halted(): void {
     for (const request of this.#open.keys()) this.#ended(request, { outcome: outcomeWithoutAnswer(request) });
   }
@@ -130,7 +135,7 @@ export class AuditedRequests {
       case 'sessionRenew':
       case 'sessionClose':
       case 'resolve':
-      // Expiries are proposed by the leader, never by a client.
+      // Expiry operations are not audited, because only the leader proposes them, never a client.
       case 'leaseExpire':
       case 'sessionExpire':
         return null;
@@ -140,8 +145,8 @@ export class AuditedRequests {
   }
 
   /**
-   * Returns the audited keys that a write changes, or null if there are none. For a transaction, the keys of both
-   * branches count.
+   * Returns the keys that a write changes and that `auditWrites` selects, or null if there are none. For a transaction,
+   * the keys of both branches count.
    */
   #writeOf(operation: Operation): Subject | null {
     const written = needsOf(operation).flatMap((need) => (need.right === 'write' ? [need.keys] : []));
@@ -161,7 +166,8 @@ export class AuditedRequests {
   #revocationOf(id: bigint, { caller, isConfined }: WriteRequest): Subject | null {
     const owner = this.#machine.leaseOwner(id);
     if (owner === null) {
-      // A confined caller can revoke only its own lease.
+      // A caller that the access rules confine to its own leases cannot revoke another caller's lease. So its
+      // revocation is an ordinary write, which is audited only if `auditWrites` is set.
       if (isConfined && this.#writes === null) return null;
       return { audit: isConfined ? 'write' : 'admin', target: `lease ${id}`, isDoubtful: true };
     }

@@ -1,7 +1,7 @@
 /**
  * Limits how many refusals of a caller are written to the audit trail. A program that lacks a right may repeat its
  * request thousands of times a second. Refusals above the limit are counted, and written as one record at the end of
- * the interval.
+ * each one-minute interval.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
@@ -52,14 +52,15 @@ export class RefusalLimit {
   }
 
   /**
-   * Ends the interval: writes one summary record for each caller with omitted refusals. The next refusal begins a new
-   * interval.
+   * Ends the current rate-limit interval. Writes one summary record for each caller that had more refusals than were
+   * recorded. The next refusal begins a new interval.
    */
   end(): void {
     this.#cancelEnd();
     for (const [caller, { omitted, last }] of this.#callers) {
       if (omitted === 0) continue;
-      // The record for `*` covers several callers, so it omits the address and keys of the last refusal.
+      // `*` stands for all callers that are not tracked separately. Its summary record omits the address and keys,
+      // which would describe only one of those callers.
       const { audit, operation, outcome, code = 'PERMISSION_DENIED' } = last;
       const record: AuditRecord = caller === '*' ? { audit, caller, operation, outcome, code } : last;
       this.#record({ ...record, count: omitted });
