@@ -154,7 +154,10 @@ type RightForm =
 
 const LINE_KINDS = ['lock', 'election', 'semaphore', 'barrier', 'queue'] as const satisfies LineKind[];
 
-/** What `observe` grants. It includes reading the records of drills, failovers and backups, for `quorate report`. */
+/**
+ * The permissions that the right `observe` grants. They include reading the stored records of drills, failovers and
+ * backups, which `quorate report` needs.
+ */
 const OBSERVE: readonly Need[] = [
   { right: 'observe' },
   ...NODE_RECORDS.map(
@@ -189,8 +192,9 @@ function onLine(kind: LineKind): RightForm {
     const pattern = parsePattern(text);
     if (pattern === null) return null;
     const name = Buffer.from(pattern.key).toString('utf8');
-    // `lineOf` appends `#` to the name and refuses an empty name. So for a prefix, which may be empty, append a
-    // placeholder `.` and then cut off both characters.
+    // Compute the range of keys that store the lock or similar object. `lineOf` returns their key prefix, which ends
+    // with `name#`, and refuses an empty name. For a pattern such as `jobs/*` or `*`, pass the name with a placeholder
+    // `.` and cut `.#` off the result.
     const keys = textRange(
       prefixRange(pattern.isPrefix ? lineOf(kind, `${name}.`).subarray(0, -2) : lineOf(kind, name)),
     );

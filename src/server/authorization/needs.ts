@@ -1,12 +1,12 @@
 /**
- * The rights that each request needs. A request that returns something about a key needs the right to read it. Only
- * whether a key exists is also told to a caller that may write it (SECURITY.md):
+ * Lists the rights that each request needs. A request that reveals anything about a key needs the right to read that
+ * key. The exception is whether the key exists, which the right to write also reveals (SECURITY.md).
  *
- *   put with a condition              write and read: a CONFLICT returns the present record
- *   put of a ticket                   write on all keys that begin with the given one
+ *   put with a condition              write and read: a CONFLICT returns the current record
+ *   put of a ticket (a waiter's key)  write on all keys with the given prefix, because the server completes the key
  *   increment                         write and read: it returns the sum
- *   a fence                           read on the tickets of the lock
- *   fencing a prefix, compacting      all: this affects every caller
+ *   write with a fencing token        also read on the keys of the lock
+ *   fencing a prefix, compacting      all: these operations affect every caller
  *   leases and sessions               none here. The state machine checks who owns them
  */
 import { unreachable } from '../../kv/contract/assert.ts';
@@ -53,7 +53,7 @@ export function needsOf(operation: Operation): readonly Need[] {
     case 'sessionClose':
     case 'resolve':
       return NOTHING;
-    // Expiries are proposed by the leader, never by a client.
+    // Expiry operations require the right `all`, because they are meant to come only from the leader.
     case 'leaseExpire':
     case 'sessionExpire':
       return ALL;
