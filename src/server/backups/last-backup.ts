@@ -1,5 +1,6 @@
 /**
- * When a client last fetched a backup. The record is in the store, so all nodes know it, also after a restart:
+ * Records when a client last fetched a backup. The record is a key in the replicated store, so all nodes know it and it
+ * survives restarts:
  *
  *   ~backup/2026-12-22T10:36:46.123Z
  */
@@ -15,8 +16,8 @@ export function recordBackup(date: number): TxnOperation {
   const { start, end } = allDated(BACKUPS_PREFIX).range;
   const plain = { conditions: [], returnPrevious: false };
   const without = (target: KeyRange): TxnStep => ({ type: 'delete', target, ...plain });
-  // Delete the ranges before and after the new key, because a transaction cannot write a key twice. Records with a
-  // later date were made with a wrong clock.
+  // Delete the other backup records as two ranges, before and after the new key, because a transaction cannot write a
+  // key twice. Records with a later date are deleted too: they were written with a wrong clock.
   const others = [
     { start, end: key },
     { start: Buffer.concat([key, Buffer.of(0)]), end },

@@ -3,8 +3,8 @@
  *
  *   1  check every chunk and the digest of the backup, and load the state
  *   2  change the state into that of a new cluster (kv/state/new-cluster.ts), and write a snapshot of it
- *   3  create a directory for each member: its incarnation, the common genesis record, the snapshot, and a log that
- *      begins after the snapshot
+ *   3  create a directory for each member, with a random directory id, the genesis record (cluster id and first
+ *      voters), the snapshot, and a log that begins after the snapshot
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
@@ -124,7 +124,8 @@ async function makeDirectories(
     const membership = {
       ...genesisMembership(genesis).membership,
       roster: rosterOf(members, genesis),
-      // Keep the feature level of the backup: its state may contain data that older versions do not understand.
+      // Keep the feature level (format version) of the backup, because its state may contain data that older versions
+      // do not understand.
       ...(level === undefined ? {} : { level }),
     };
     return { genesis, start: await fill(directories, genesis, membership, { machine, term }, interrupt) };
@@ -134,8 +135,9 @@ async function makeDirectories(
 }
 
 /**
- * Writes the genesis record, the snapshot and an empty log to each directory. The log is opened twice: first to create
- * it, and again after the snapshot is written, which makes the log restart after the snapshot's last entry.
+ * Writes the genesis record (cluster id and first voters), the snapshot and an empty log to each directory. Each log is
+ * opened twice. The first open creates the log. The second open finds the snapshot and moves the start of the log past
+ * the snapshot's last entry.
  */
 async function fill(
   directories: readonly DataDirectory[],

@@ -13,7 +13,10 @@ import { QuorateError } from '../../wire/errors.ts';
 import { LEVELS } from '../../wire/versions.ts';
 import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
 
-/** The size limit for the manifest. With 12 bytes for each chunk, it allows a state of about 1.4 TB. */
+/**
+ * The size limit for the manifest. The manifest has 12 bytes for each chunk, so the limit allows a state of about 1.4
+ * TB.
+ */
 const MANIFEST_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A damaged part of the file. */
@@ -73,7 +76,8 @@ export class BackupFile implements AsyncDisposable {
   }
 
   /**
-   * Reads the whole file and yields each damaged part. `sound` is called with each chunk up to the first damaged one.
+   * Reads the whole file and yields each damaged part. `sound` is called with each intact chunk, until the first
+   * damaged chunk is found.
    */
   async *flaws(sound: (chunk: Uint8Array) => void = () => {}): AsyncGenerator<Flaw> {
     const hash = createHash(HASH).update(this.#head);
@@ -91,7 +95,8 @@ export class BackupFile implements AsyncDisposable {
       const what = chunk.length < to - from ? 'is cut short' : 'fails its check';
       yield { chunk: place, offset, what: `chunk ${place} ${what}` };
     }
-    // Check the file's hash only if all chunks are intact. Otherwise it cannot match, and would be reported needlessly.
+    // Check the file's hash only if all chunks are intact. A damaged chunk is already reported, and always causes a
+    // hash mismatch too.
     if (isSound) yield* this.#flawsOfEnd(hash);
   }
 

@@ -12,7 +12,7 @@ export class NewPlace implements AsyncDisposable {
   /** The temporary folder. */
   readonly folder: string;
   readonly #output: string;
-  /** The output folder and its parents, as far as `make` had to create them; the innermost first. */
+  /** The folders that `make` had to create: the output folder and its missing parents, the innermost first. */
   readonly #made: readonly string[];
   readonly #atExit: Disposable;
   #given: string[] = [];
@@ -54,7 +54,10 @@ export class NewPlace implements AsyncDisposable {
     this.#isDone = true;
   }
 
-  /** Deletes the temporary folder. Unless `appear` has succeeded, also deletes everything else that was created. */
+  /**
+   * Deletes the temporary folder. If `appear` has not finished moving the results into place, also deletes the results
+   * moved so far and the output folders that `make` created.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.folder, { recursive: true, force: true });
     this.#atExit[Symbol.dispose]();
@@ -67,7 +70,7 @@ export class NewPlace implements AsyncDisposable {
   }
 }
 
-/** Returns true if nothing exists there, or only an empty folder, such as a mounted volume. */
+/** Returns true if the path does not exist or is an empty folder, such as a mounted volume. */
 async function isFree(place: string): Promise<boolean> {
   try {
     return (await readdir(place)).length === 0;
