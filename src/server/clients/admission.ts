@@ -1,11 +1,13 @@
 /**
- * Decides which requests a node accepts. If a node accepted more than it can answer in time, callers would give up
- * while it still works for them. So it refuses the excess at once, and serves the others at full speed.
+ * Admission control: decides which requests a node accepts. A node that accepted more than it can answer in time would
+ * work on requests whose clients have already timed out. So the node refuses the excess at once, and serves the other
+ * requests at full speed.
  *
- * The limit of open requests adapts to how long answers take compared with their timeouts. If most requests of the last
- * 100 ms took too long, the limit is lowered. If requests were refused although the others were fast, the limit is
- * raised. A connection with fewer open requests than its fair share is accepted even above the limit. The limit is
- * divided among the callers by their weights, and a caller's share equally among its connections. So only a client that
+ * The limit of open (unanswered) requests adapts to latency. If most requests of the last 100 ms used too much of their
+ * timeout, the limit is lowered. If requests were refused although the accepted ones were fast, the limit is raised.
+ *
+ * The limit is divided among the callers (client identities) by weight, and each caller's share equally among its
+ * connections. A connection below its share may send requests even when the limit is reached. So only a client that
  * sends too much is refused.
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
@@ -22,21 +24,22 @@ import type { ClientRequest, RequestTable, Sender } from '../contract/requests.t
  */
 const SMALL_BYTES = 4 * 1024;
 const HELD_FOR_SMALL = 1 / 4;
-/** The further fraction of `heldBytesMax` that is reserved for requests that keep a lease or session alive. */
+/** Extra memory, as a fraction of `heldBytesMax`, that is reserved for requests that keep a lease or session alive. */
 const HELD_FOR_RENEWALS = 1 / 16;
 /**
- * The open requests of a caller may use this many times the memory that is still free, multiplied by the caller's
- * weight. So a single caller gets three quarters of the request memory, and two callers get three sevenths each.
+ * Limits the request memory of one caller: its open requests may use at most `TIMES_FREE` × its weight × the memory
+ * that is still free. So a single caller gets 3/4 of the request memory, and two callers get 3/7 each.
  */
 const TIMES_FREE = 3;
 /**
- * The size limit for the open lease and session renewals of one connection. It is enough to renew more leases than can
- * exist, so a connection that sends more only repeats itself. Renewals have priority over all other requests, so
- * without a limit that connection would delay all others.
+ * The maximum total size of the unanswered lease and session renewals on one connection. Renewals have priority, so
+ * without a limit one connection could delay all other requests. The limit is large enough to renew every lease that
+ * can exist; only duplicate renewals can exceed it.
  */
 const RENEWED_BYTES_MAX = 1024 * 1024;
 /**
- * Renewals up to this size are not checked against `RENEWED_BYTES_MAX`: the limit of requests in flight bounds them.
+ * A renewal request up to this size skips the check against `RENEWED_BYTES_MAX`. The connection's limit of requests in
+ * flight already bounds the total size of such small requests.
  */
 const FEW_RENEWED_BYTES = 512;
 /**
@@ -45,16 +48,16 @@ const FEW_RENEWED_BYTES = 512;
  */
 const PATIENCE_SHARE = 1 / 4;
 /**
- * Requests with a shorter timeout do not affect the limit of open requests. A write takes about this long on an idle
- * node, so such requests time out whatever the load is.
+ * The adaptive limit of open requests ignores requests whose timeout is shorter than this. A write takes about this
+ * long even on an idle node, so their lateness says nothing about the load.
  */
 const PATIENCE_MS_MIN = 20;
 const WINDOW_MS = 100;
 const FEWER = 0.8;
 const MORE = 1.1;
 /**
- * Connections within their fair share may exceed the limit of open requests, but only up to this multiple of
- * `openAtFirst` in total. Without this cap, many new callers that each get a share could exceed the limit by far.
+ * A connection that is below its fair share may exceed the adaptive limit of open requests. This stops once `CROWD` ×
+ * `openAtFirst` requests are open in total. Without that cap, many new callers could together exceed the limit by far.
  */
 const CROWD = 2;
 
@@ -129,7 +132,10 @@ export class Admission {
     return this.#requests.inFlight(sender.connection) + 1 <= this.#requests.fairShare(sender, most);
   }
 
-  /** Call this when a request was answered, or timed out although there was a leader. */
+  /**
+   * Feeds a request's latency into the adaptive limit. Call it when the request was answered, or when it timed out
+   * although there was a leader.
+   */
   ended(request: ClientRequest): void {
     if (!waitsInLine(request)) return;
     const { kind, takenAt, deadline } = request;
@@ -141,8 +147,8 @@ export class Admission {
 }
 
 /**
- * Returns true if the request's latency indicates the load. That is not so for writes that have priority, or for reads
- * that need no leader.
+ * Returns true if the request's latency is a measure of the node's load. Returns false for writes that have priority
+ * and for reads that need no leader, because those requests bypass the queues.
  */
 function waitsInLine(request: ClientRequest): boolean {
   return request.kind === 'write' ? isDeferrable(request.operation) : request.level === 'linearizable';
@@ -154,12 +160,13 @@ class OpenLimit {
   #most: number;
   #windowEndsAt: Millis = 0;
   /**
-   * The sum of the timeouts, in milliseconds, of all requests that ended in this window (`#ended`) and of the late ones
-   * (`#late`). Requests are weighted by timeout, or a caller with short timeouts would lower the limit for all others.
+   * The requests that finished in the current 100 ms window: `#ended` counts all of them, `#late` the late ones. Each
+   * request adds its timeout in milliseconds rather than 1. Otherwise a caller with short timeouts would lower the
+   * limit for all callers.
    */
   #ended = 0;
   #late = 0;
-  /** The lowest number of open requests that was seen in this window when a request ended. */
+  /** The lowest number of open requests in the current 100 ms window, sampled whenever a request finishes. */
   #open = Number.POSITIVE_INFINITY;
   #hasRefused = false;
 
@@ -185,7 +192,7 @@ class OpenLimit {
   turn(now: Millis): void {
     if (now < this.#windowEndsAt) return;
     this.#windowEndsAt = now + WINDOW_MS;
-    // Keep the limit if no request has ended: there is either no load or no leader (see leaderless.ts).
+    // Keep the limit if no request has finished in this window: there is either no load or no leader.
     if (this.#ended === 0) return;
     if (2 * this.#late > this.#ended) {
       this.#most = Math.max(this.#least, Math.min(this.#open, this.#most) * FEWER);

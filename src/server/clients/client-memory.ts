@@ -2,7 +2,7 @@
  * Limits the memory that clients use in the node, over WebSocket and HTTP: answers that they have not read yet,
  * messages that are queued for them, and requests that have arrived only in part. A slow connection is normal, so each
  * client may hold some mebibytes for minutes. Ten thousand such clients would use up all memory, so there is also a
- * total limit. Answers to reads may fill half of it (the read budget):
+ * total limit. Answers to reads may fill half of the total limit (the read budget):
  *
  *   condition                                     effect
  *   less than half of the read budget is used     no read waits
@@ -23,7 +23,8 @@ import type { AnswerMemory } from '../contract/loop-io.ts';
  */
 const SHARE_LEFT = 7 / 8;
 /**
- * The fraction of the limit for answers to reads. The rest is for data that cannot wait: write results and requests.
+ * The fraction of the client memory limit that answers to reads may use. The rest is for data that cannot be delayed:
+ * results of writes, and incoming requests.
  */
 const SHARE_FOR_READS = 1 / 2;
 const SHARE_FOR_REQUESTS = 1 / 2;
@@ -54,7 +55,7 @@ export class Held {
   waitingBytes = 0;
   /**
    * When the client last made progress. For answers: when the socket's send buffer last shrank or was empty. For
-   * requests: when a request was last completed, so a client that sends a byte now and then makes no progress.
+   * requests: when a request last arrived completely, so trickling single bytes does not count as progress.
    */
   movedAt: Millis;
   isOpen = true;
@@ -87,7 +88,7 @@ export class ClientMemory implements AnswerMemory {
   readonly #shares = new Map<Caller, CallerShare>();
   #answerBytes = 0;
   #requestBytes = 0;
-  /** The size of answers that were created in this turn and are not sent yet. */
+  /** The size of answers that were created in this event-loop turn and are not sent yet. */
   #comingBytes = 0;
   /** True while a read is waiting for memory for its answer. */
   #isWaitedFor = false;
@@ -183,7 +184,10 @@ export class ClientMemory implements AnswerMemory {
     this.#comingBytes += bytes;
   }
 
-  /** Resets the bytes announced by `willSend`. Call it once all answers of this turn are counted through `holds`. */
+  /**
+   * Releases the memory that `willSend` has reserved. Call it at the end of an event-loop turn, after `holds` has
+   * accounted for all answers of the turn.
+   */
   flushed(): void {
     if (this.#comingBytes === 0) return;
     this.#comingBytes = 0;

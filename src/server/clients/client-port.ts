@@ -1,8 +1,8 @@
 /**
- * The WebSocket connections of clients. All messages for a client in one turn are sent as one frame. A client that does
- * not read its answers gets backpressure: the node stops reading from it, sends it no watch events, and does not answer
- * its reads. So only the results of writes in flight can accumulate. If those results become too large, the client is
- * disconnected.
+ * Manages the WebSocket connections of clients. All messages for a client from one event-loop turn are sent as one
+ * frame. A client that does not read its answers gets backpressure: the node stops reading from it, sends it no watch
+ * events, and does not answer its reads. So only the results of writes in flight can accumulate. If those results
+ * become too large, the client is disconnected.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
@@ -25,8 +25,9 @@ const BUFFERED_BYTES_PAUSE = 1024 * 1024;
 /** The target size of a frame to a client; one large answer may exceed it. The SDK accepts much larger frames. */
 const FRAME_BYTES = 4 * 1024 * 1024;
 /**
- * A client is disconnected if the unsent results of its writes exceed this size. A session limits its results to far
- * less, so this affects only clients that write without a session and ask for large previous values.
+ * A client is disconnected if the unsent results of its writes exceed this size. The results of writes in a session
+ * have a much lower limit. So only a client that writes without a session and asks for large previous values can reach
+ * this limit.
  */
 const UNTAKEN_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -45,12 +46,14 @@ interface Client {
   readonly source: FrameSource;
   readonly outbox: ServerMessage[];
   readonly untaken: Held;
-  /** The memory of a partly received message, and of received frames that the loop has not processed yet. */
+  /**
+   * The memory of a partly received message, and of received frames that the node's event loop has not processed yet.
+   */
   readonly unfinished: Held;
   closing: boolean;
   /** True while the socket's send buffer is too full, because the client does not read its answers fast enough. */
   paused: boolean;
-  /** The size of the frames that the loop has not processed yet. */
+  /** The size of the received frames that the node's event loop has not processed yet. */
   aheadBytes: number;
 }
 
@@ -74,7 +77,7 @@ export class ClientPort {
   readonly #returns = new ReconnectDelays();
   readonly #memory: ClientMemory;
   #invalidFrames = 0;
-  /** Cancels the next round of low-priority messages. */
+  /** Cancels the scheduled flush of the remaining low-priority messages; null if no flush is scheduled. */
   #cancelRest: Cancel | null = null;
 
   constructor({ post, limits, nextId, clock: { endOfTurn }, memory }: ClientPortParts) {
@@ -90,7 +93,7 @@ export class ClientPort {
     return this.#clients.size;
   }
 
-  /** True while several callers use the node. */
+  /** True if more than one caller (client identity) has sent frames recently. */
   get isShared(): boolean {
     return this.#intake.isShared;
   }
@@ -141,7 +144,10 @@ export class ClientPort {
     });
   }
 
-  /** Refuses a connection while the node does not serve. `recovering` is the reason if the node has lost data. */
+  /**
+   * Refuses a connection because the node cannot serve clients yet. `recovering` is the message to send if the node has
+   * lost data, and null otherwise.
+   */
   turnAway(socket: FrameSocket, recovering: string | null, waitingFor: string, now: Millis): void {
     const details = { retryAfterMs: this.#returns.next(now) };
     if (recovering !== null) return refuse(socket, 'RECOVERING', recovering, details);
@@ -167,7 +173,7 @@ export class ClientPort {
     (isNews(message) ? this.#told : this.#answered).add(connection);
   }
 
-  /** Closes the connection when everything was sent, or at once if the client does not read. */
+  /** Closes the connection after all queued messages are sent, or at once if the client has stopped reading. */
   close(connection: ConnectionId): void {
     const client = this.#clients.get(connection);
     if (client === undefined) return;
@@ -176,11 +182,11 @@ export class ClientPort {
     this.#answered.add(connection);
   }
 
-  /** Sends one frame to each client with messages. Called at the end of a turn. */
+  /** Sends each client its queued messages as one frame. Called at the end of an event-loop turn. */
   flush(): void {
     this.#intake.turned();
-    // The set is replaced only if it is not empty, because most turns send no answer. Allocating a new set is cheaper
-    // than `clear()`.
+    // Skip an empty set, because most event-loop turns send no answer. A used set is replaced with a new one, which is
+    // cheaper than `clear()`.
     if (this.#answered.size > 0) {
       for (const connection of this.#answered) {
         this.#told.delete(connection);
@@ -296,8 +302,8 @@ function readFrom({ socket, paused, aheadBytes }: Client): void {
 }
 
 /**
- * Returns true for low-priority messages: small ones that may go to thousands of clients at once. Answers are sent
- * before them. Watch events have normal priority, because each watch needs its own events.
+ * Returns true for low-priority messages, which are sent after answers. These are small notifications that may go to
+ * thousands of clients at once. Watch events are not among them and have normal priority.
  */
 function isNews({ type }: ServerMessage): boolean {
   return type === 'progress' || type === 'topology' || type === 'goodbye';

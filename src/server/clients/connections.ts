@@ -1,6 +1,6 @@
 /**
- * Handles client connections inside the node's loop: admission, limits and answers. A connection is only a number here.
- * The loop does not know whether it is a WebSocket or a single HTTP request.
+ * Handles client connections inside the node's event loop: admission, limits and answers. A connection is only a
+ * numeric id here, and may stand for a WebSocket or for a single HTTP request.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { AnyQueryResult, Failure, Reply } from '../../kv/contract/operation.ts';
@@ -56,8 +56,8 @@ interface SessionsOptions
 }
 
 /**
- * The minimum cost of one record in an answer, in bytes. Finding and sending a record takes about 3 µs, which is as
- * long as sending this many bytes.
+ * The minimum cost that is charged for one record in the answer to a read, in bytes. Finding and sending even a tiny
+ * record takes about 3 µs, the same time as sending this many bytes.
  */
 const BYTES_PER_RECORD = 768;
 
@@ -154,7 +154,8 @@ export class ClientConnections {
   }
 
   /**
-   * Replaces the access rules for all further requests. Watches that the new rules forbid end within the next turns.
+   * Replaces the access rules for all further requests. Open watches that the new rules forbid are closed within the
+   * next few event-loop turns.
    */
   setRules(rules: AccessRules | null, now: Millis): void {
     this.#rules = rules;
@@ -205,7 +206,8 @@ export class ClientConnections {
     const session = this.#sessions.get(connection);
     if (session === undefined) return;
     this.#requests.now = now;
-    // `heardAt` is infinite for a slow client. Keep that value: messages that arrived before the pause still get here.
+    // Never lower `heardAt`. It is Infinity while a slow client is paused, which suspends the idle timeout, and
+    // messages from before the pause can still arrive here.
     session.heardAt = Math.max(session.heardAt, now);
     for (const message of messages) {
       if (!session.greeted && message.type !== 'hello') {
@@ -337,7 +339,8 @@ export class ClientConnections {
 
   /**
    * Returns false if the result describes a lease that the caller may not see. The result lists the lease's keys, so
-   * only the owner and callers with all rights get it. The check is made here, because only the state knows the owner.
+   * only the owner and callers with all rights may see it. This cannot be checked before the read, because only the
+   * state machine knows the owner.
    */
   #mayShow(caller: Caller, found: AnyQueryResult): boolean {
     if (found.type !== 'leaseInspect' || found.lease === null) return true;
@@ -399,7 +402,10 @@ export class ClientConnections {
     }
   }
 
-  /** Called when the loop has halted for good. Writes the audit records of the writes that are still open. */
+  /**
+   * Writes the audit records of audited writes that are still unanswered. Called when the node's event loop has stopped
+   * permanently.
+   */
   halted(): void {
     this.#audit?.halted();
   }
@@ -420,7 +426,10 @@ export class ClientConnections {
   }
 }
 
-/** Returns the number of records of a get or scan, and 0 for other reads, whose cost is counted in steps. */
+/**
+ * Returns the number of records in the result of a get or scan. Returns 0 for other reads, whose cost is measured in
+ * state machine steps instead.
+ */
 function recordCount(result: AnyQueryResult): number {
   return result.type === 'get' || result.type === 'scan' ? result.records.length : 0;
 }

@@ -1,8 +1,10 @@
 /**
- * Passes frames from clients to the loop. Each turn reads frames for a few milliseconds of work, measured by the cost
- * of their messages and not by their size. The rest waits, and its clients are not read from until then. Callers take
- * turns, however many connections they have. Of the connections of a caller, those with small frames have a rotation of
- * their own.
+ * Decodes the WebSocket frames of clients and passes their messages to the node's event loop. Each event-loop turn has
+ * a budget of a few milliseconds of work, estimated from the messages and not from the frame size. Frames beyond the
+ * budget wait for a later turn, and their sockets are paused meanwhile.
+ *
+ * Callers (client identities) are served round-robin, regardless of how many connections they have. Within a caller,
+ * connections with small frames have a separate queue, so that they do not wait behind large frames.
  */
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 import type { Cancel } from '../../transport/index.ts';
@@ -13,25 +15,25 @@ import type { OpenFrame } from '../../wire/frames/open-frame.ts';
 import type { HostClock } from '../contract/host.ts';
 
 /**
- * The work that `all` callers together, and `each` of them, may cause in one turn. The unit is a MessagePack value of a
- * frame, which takes about 0.2 µs to decode and as long again to handle.
+ * The decoding budget of one event-loop turn, for `all` callers together and for `each` caller. The unit is one
+ * MessagePack value in a frame, which takes about 0.2 µs to decode and another 0.2 µs to handle.
  */
 interface Budget {
   readonly all: number;
   readonly each: number;
 }
 /**
- * For a caller that is alone. As many small requests as a connection may have in flight are read in one turn, because
- * writes cost less the more of them an entry has. With their entry, their changes and their answers they take some 10 ms.
- * The rest of the turn is for a caller that comes meanwhile.
+ * The budget while only one caller is active. `each` covers a connection's maximum number of small requests in flight,
+ * because writes are cheaper when many share a log entry. Processing that many takes about 10 ms. The remainder of
+ * `all` is left for a second caller that arrives in the same event-loop turn.
  */
 const ALONE: Budget = { all: 36 * 1024, each: 26 * 1024 };
-/** For several callers. None should have to wait for 10 ms of another one's work. */
+/** The budget while several callers are active. It is smaller, so that no caller waits 10 ms for another's work. */
 const SHARED: Budget = { all: 8 * 1024, each: 4 * 1024 };
-/** A caller counts as present for this many turns after its last frame. */
+/** A caller counts as active for this many event-loop turns after its last frame. */
 const PRESENT_TURNS = 100;
 
-/** A frame with a few requests. */
+/** A frame up to this size has only a few requests, and waits in a separate queue from larger frames. */
 const SMALL_BYTES = 4 * 1024;
 
 /** A connection as a source of frames. */
@@ -39,13 +41,13 @@ export interface FrameSource {
   readonly caller: Caller;
   receive(messages: readonly ClientMessage[]): void;
   condemn(reason: string): void;
-  /** This many bytes are waiting, so the socket must not be read. 0 means that it may be read again. */
+  /** Reports how many received bytes wait to be decoded. The socket must stay paused until this is called with 0. */
   waits(bytes: number): void;
 }
 
 type Frames = OpenFrame<ClientMessage>[];
 
-/** The connections of a caller with unread frames. The one whose turn is next comes first. */
+/** The connections of one caller that have undecoded frames. Each map is in round-robin order, the next one first. */
 interface Line {
   readonly small: Map<FrameSource, Frames>;
   readonly others: Map<FrameSource, Frames>;
@@ -56,12 +58,12 @@ export class FrameIntake {
   readonly #endOfTurn: HostClock['endOfTurn'];
   readonly #weights: CallerWeights | undefined;
   #turn = 0;
-  /** The callers that are present, with the turn of their last frame. The earliest comes first. */
+  /** The active callers, each with the number of the event-loop turn of its last frame; the least recent first. */
   readonly #present = new Map<Caller, number>();
   #budget = ALONE;
   #spentByAll = 0;
   #spent = new Map<Caller, number>();
-  /** The callers with unread frames. The one whose turn is next comes first. */
+  /** The callers that have undecoded frames, in round-robin order: the first caller is served next. */
   readonly #lines = new Map<Caller, Line>();
   #cancelNext: Cancel | null = null;
 
@@ -71,7 +73,7 @@ export class FrameIntake {
     this.#weights = weights;
   }
 
-  /** True while several callers use the node. */
+  /** True if more than one caller (client identity) has sent frames recently. */
   get isShared(): boolean {
     return this.#budget === SHARED;
   }
@@ -102,10 +104,10 @@ export class FrameIntake {
     return line;
   }
 
-  /** The loop has finished a turn, so the limits begin again. */
+  /** Resets the decoding budget and forgets inactive callers. Called at the end of each event-loop turn. */
   turned(): void {
     this.#spentByAll = 0;
-    // A new map costs less than clearing one that V8 treats as long-lived.
+    // Replace the map instead of clearing it: clearing a long-lived map is slower in V8.
     if (this.#spent.size > 0) this.#spent = new Map();
     this.#turn += 1;
     for (const [caller, turn] of this.#present) {
@@ -121,7 +123,7 @@ export class FrameIntake {
     this.#present.set(caller, this.#turn);
   }
 
-  /** The connection is closed. */
+  /** Drops the waiting frames of a connection that is closed. */
   forget(source: FrameSource): void {
     const line = this.#lines.get(source.caller);
     line?.small.delete(source);
@@ -145,7 +147,7 @@ export class FrameIntake {
   readonly #next = (): void => {
     this.#cancelNext = null;
     this.turned();
-    // A caller with more frames goes to the end of the map, where this loop finds it again.
+    // A caller that still has frames after being served is moved to the end of the map, so this loop visits it again.
     for (const [caller, line] of this.#lines) {
       if (!this.#hasRoomFor(caller)) continue;
       this.#lines.delete(caller);
@@ -166,7 +168,9 @@ export class FrameIntake {
     else source.waits(0);
   }
 
-  /** Removes the client from the list when all of its frames are read. */
+  /**
+   * Decodes `frames` and delivers their messages until the budget is used up. Removes finished frames from the array.
+   */
   #read(source: FrameSource, frames: Frames): void {
     for (let [frame] = frames; frame !== undefined && this.#hasRoomFor(source.caller); [frame] = frames) {
       const spent = this.#spent.get(source.caller) ?? 0;

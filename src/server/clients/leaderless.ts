@@ -42,7 +42,8 @@ export class Leaderless {
   }
 
   /**
-   * Returns the time at which refusals will begin. Returns Infinity if there is a leader or they have already begun.
+   * Returns the time at which the node will begin to refuse requests for lack of a leader. Returns Infinity if there is
+   * a leader, or if the node is already refusing requests.
    */
   refusesAt(now: Millis): Millis {
     if (this.#view.leader !== null) return Number.POSITIVE_INFINITY;

@@ -29,8 +29,8 @@ export class MemberDirectory {
   }
 
   /**
-   * True if the membership in this node's log includes this node. A joining node has no data until then, and knows only
-   * the founding members.
+   * True if the membership in this node's log includes this node. While this is false, a joining node has no data and
+   * knows only the cluster's initial members.
    */
   get hasSelf(): boolean {
     return this.#hasSelf;
@@ -55,8 +55,8 @@ export class MemberDirectory {
   }
 
   /**
-   * Returns the client address for each node name. While a node replaces its lost data directory, two members have the
-   * same name; the one with a known address is used.
+   * Returns the client address for each node name. While a node that lost its data directory rejoins, its old and its
+   * new member id have the same name. The member with a known address is then used.
    */
   #named(): ReadonlyMap<string, string> {
     const found = new Map<string, string>();
