@@ -1,9 +1,10 @@
 /**
- * Founds a cluster, which happens once. This is a pure function: events come in, actions go out.
+ * Founds a cluster: the initial voters agree once on a genesis record, which contains the cluster id and the voters.
+ * This is a pure function: events come in, actions go out. A node is fresh while it has no genesis record.
  *
  *   fresh     the node with the smallest id is connected to all voters, and all are fresh:
  *             it creates the genesis record                                                  ► storing
- *             another node receives a genesis record with its own incarnation in it          ► storing
+ *             another node receives a genesis record that lists its data directory           ► storing
  *   storing   the record is durable                                                          ► founded
  *   founded   sends the record to every connected node that has none, and may vote from now on
  *
@@ -16,7 +17,7 @@
  *   answers with its hello, so no older message can follow.)
  * - A directory stores one record in its life and refuses any other.
  *
- * A record that gets lost in a crash was not durable anywhere, or a member that has it sends it again.
+ * If a node crashes before it has stored the record, any member that has the record sends it again.
  *
  * Not covered: two processes that run at the same time on copies of the founder's fresh directory. Each can found a
  * cluster. The ids differ, so the clusters never mix, and the nodes report the copies (`contested`).
@@ -47,7 +48,10 @@ export type Bootstrap = Linked &
   );
 
 export type BootstrapInput =
-  /** Sent once, as the first event. `stored` is the genesis record in the data directory, or null if there is none. */
+  /**
+   * Sent once, as the first event. `stored` is the genesis record (cluster id and first voters) in the data directory,
+   * or null if there is none.
+   */
   | { readonly type: 'start'; readonly stored: Genesis | null }
   /** A connection is complete: both sides have accepted the other's hello. */
   | { readonly type: 'linkUp'; readonly hello: Peer }
@@ -58,14 +62,17 @@ export type BootstrapInput =
 
 /** An effect of a bootstrap step. The caller must execute the actions of a step in order. */
 export type BootstrapAction =
-  /** From now on, put the record's cluster id in hellos, and close connections whose hello has another cluster id. */
+  /**
+   * From now on, send the cluster id of `genesis` in handshakes, and close connections to peers with another cluster
+   * id.
+   */
   | { readonly type: 'announce'; readonly genesis: Genesis }
-  /** Write the record to the identity file, then send the event `stored`. */
+  /** Write `genesis` to the identity file in the data directory, then send the event `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
   | { readonly type: 'send'; readonly peer: string; readonly genesis: Genesis }
   /** The record is durable: open the log and begin to vote. */
   | { readonly type: 'founded'; readonly genesis: Genesis }
-  /** A record of another cluster was refused, and nothing changed. */
+  /** Reports that a genesis record (cluster id and first voters) from a peer was refused. The state is unchanged. */
   | { readonly type: 'reject'; readonly from: string; readonly code: ErrorCode; readonly message: string };
 
 export interface BootstrapStep {
@@ -122,7 +129,8 @@ function linkUp(self: BootstrapSelf, state: Bootstrap, hello: Peer, drawn: strin
 }
 
 /**
- * Creates the genesis record if this node has the smallest id, and all other voters are connected and have no record.
+ * Founds the cluster by creating its genesis record. Does nothing unless this node has the smallest id, and all other
+ * voters are connected and belong to no cluster yet.
  */
 function foundIfComplete(self: BootstrapSelf, state: Bootstrap, drawn: string): BootstrapStep {
   const incarnations = new Map([[self.nodeId, self.incarnation]]);
@@ -163,8 +171,9 @@ interface Refusal {
 }
 
 /**
- * Returns why a genesis record is refused, or null. The record must match this node's cluster name and voters, and must
- * list both this data directory and the sender's.
+ * Returns why a received genesis record (cluster id and first voters) is refused, or null if it is accepted. The record
+ * must match this node's cluster name and voters. It must also list the data directories of this node and of the
+ * sender.
  */
 function notOurs(self: BootstrapSelf, genesis: Genesis, sender: Peer | undefined): Refusal | null {
   const ids = genesis.voters.map((voter) => voter.id).toSorted();

@@ -56,8 +56,8 @@ export function membershipFor(wish: MemberWish, situation: Situation): Membershi
 }
 
 /**
- * Returns a membership that lists the name as invited, or null if the name is already known. The node becomes a learner
- * at its next join request, which it sends every second.
+ * Returns a membership that invites the node `name`, which allows that node to join. Returns null if the name is
+ * already a member or invited. The invited node sends a join request every second, and the next one makes it a learner.
  */
 function invited(name: string, { status, roster }: Situation): Membership | null {
   const { membership } = status;
@@ -142,8 +142,8 @@ export function relocationOf(
 }
 
 /**
- * Returns a membership with the highest feature level that all members support, or null if the level cannot be raised
- * now.
+ * Returns a membership with the highest feature level (format and protocol version) that all members support. Returns
+ * null if the level cannot be raised now.
  */
 export function raisedLevelOf(
   { status, roster }: Situation,

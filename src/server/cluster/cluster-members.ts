@@ -1,6 +1,7 @@
 /**
- * The members of the cluster as this node knows them: first from the genesis record, and after the first change from
- * the log. This class also answers join requests (`placeWanted`), which other nodes send every second:
+ * Tracks the members of the cluster as this node knows them. They come from the genesis record (cluster id and first
+ * voters) until the first membership change, and from the log afterwards. This class also answers join requests
+ * (`placeWanted`), which other nodes send every second:
  *
  *   the asking node                   the answer
  *   is new, or has lost its data      the leader adds it as a learner, or says why it cannot yet. The answer is
@@ -44,7 +45,7 @@ const ADDRESS_BYTES_MAX = 255;
 export interface MemberFacts {
   /** The node's name. */
   readonly id: string;
-  /** The member id (name and incarnation); null before the cluster is founded. */
+  /** The member id: the node's name and the random id of its data directory. null before the cluster is founded. */
   readonly member: MemberId | null;
   readonly peer: string;
   readonly role: 'voter' | 'learner' | 'leaving';
@@ -61,7 +62,7 @@ type Links = Pick<PeerLinks, 'setMembers'>;
 export interface MembersEffects {
   /** How long the member has not been connected. */
   awayMs(id: MemberId): Millis;
-  /** The feature levels that this node supports. */
+  /** The range of feature levels (format and protocol versions) that this node supports. */
   readonly levels: VersionRange;
   failed(error: unknown): void;
   readonly explain?: Explain | undefined;
@@ -77,8 +78,8 @@ export class ClusterMembers {
    */
   #open: MembershipAt | null = null;
   /**
-   * The newest committed membership, from the log, the data directory or another node. null means that the membership
-   * of the genesis record applies.
+   * The newest committed membership, from the log, the data directory or another node. null means that the cluster's
+   * initial membership applies.
    */
   #told: MembershipAt | null;
   readonly #moved = new MovedMembers();
@@ -106,8 +107,8 @@ export class ClusterMembers {
   }
 
   /**
-   * The feature level of the cluster. A raised level is used only once it is committed, because a new leader could
-   * still discard an uncommitted one.
+   * The feature level (format and protocol version) of the cluster. A raised level is used only once it is committed,
+   * because a new leader could still discard an uncommitted one.
    */
   get level(): number {
     return this.#committed?.membership.level ?? FIRST_LEVEL;
@@ -123,8 +124,8 @@ export class ClusterMembers {
     this.#open = isNew && !isCommitted ? { membership, index } : null;
     if (isNew && isCommitted) this.#told = { membership, index };
     this.#link(links);
-    // An uncommitted membership is not stored: if a new leader overwrote it, its index could make it seem newer than
-    // the membership that replaced it.
+    // Store only committed memberships. A new leader may overwrite an uncommitted one, whose higher index could then
+    // make it seem newer than the membership that replaced it.
     if (!isCommitted || membership.roster === undefined) return;
     if ((this.#directory.identity.membership?.index ?? 0) >= index) return;
     this.#directory.saveMembership({ membership, index }).catch((error: unknown) => {
@@ -133,8 +134,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Adopts and stores a committed membership that another node has sent, if it is newer than the known one. It replaces
-   * an uncommitted membership in this node's log with the same or a lower index.
+   * Adopts and stores a committed membership that another node has sent, if it is newer than the known one. An
+   * uncommitted membership from this node's log is forgotten unless its index is higher.
    */
   async heard(told: MembershipAt, links: Links): Promise<void> {
     if (told.index <= (this.#committed?.index ?? 0)) return;
@@ -150,8 +151,8 @@ export class ClusterMembers {
   }
 
   /**
-   * The nodes to connect to: all members of the committed membership and of the uncommitted one; null without a
-   * cluster.
+   * The nodes to connect to: all members of the committed membership and of any uncommitted one. null while this node
+   * belongs to no cluster.
    */
   get known(): KnownMembers | null {
     if (this.#committed === null) return null;
@@ -187,7 +188,10 @@ export class ClusterMembers {
     return true;
   }
 
-  /** Raises the feature level of the cluster if this node leads and all members support a higher one. */
+  /**
+   * Raises the feature level (format and protocol version) of the cluster if this node leads and all members support a
+   * higher one.
+   */
   raiseLevel(core: ChangingCore | null, supported: SupportedLevels): void {
     if (isLeading(core)) post(core, raisedLevelOf(this.#situation(core), supported));
   }
@@ -230,8 +234,9 @@ export class ClusterMembers {
   }
 
   /**
-   * Handles a join request that another member has forwarded; only the leader acts on it. The request is either from a
-   * new node, which is added, or from a member that was reached at a new address, which is written to the log.
+   * Handles a join request that another member has forwarded. Only the leader acts on it. If the request is from a new
+   * node, the leader adds the node. If it is from a member that has moved, the leader writes the new address to the
+   * log.
    */
   passedOn(question: PlaceWanted, core: ChangingCore | null): void {
     if (!isLeading(core) || this.#answer(question, core).type !== 'admitted') return;

@@ -1,6 +1,6 @@
 /**
- * Runs the pure function of bootstrap.ts with real connections and a real directory. At the end it calls `founded`
- * once, with a durable genesis record.
+ * Founds a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
+ * Calls `founded` once, when the genesis record (cluster id and first voters) is durable.
  */
 import type { PeerLinks } from '../../transport/index.ts';
 import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
@@ -26,7 +26,7 @@ export class Founding {
   readonly #self: BootstrapSelf;
   readonly #links: Pick<PeerLinks, 'send' | 'flush' | 'setGenesis'>;
   readonly #effects: FoundingEffects;
-  /** The random cluster id for the case that this node founds the cluster. */
+  /** The random cluster id that is used if this node founds the cluster. */
   readonly #drawn: string;
   #state: Bootstrap = NOT_STARTED;
 
@@ -46,7 +46,7 @@ export class Founding {
     return `waiting for ${missing.join(', ')}: a new cluster starts once all its nodes are connected`;
   }
 
-  /** No genesis record was created or received yet. */
+  /** True while this node has neither created nor received a genesis record (cluster id and first voters). */
   get isFresh(): boolean {
     return this.#state.phase === 'fresh';
   }
@@ -92,7 +92,8 @@ export class Founding {
         this.#effects.founded(action.genesis);
         break;
       case 'reject':
-        // Nothing to do: a node that the genesis record does not list asks to join the cluster (place-search.ts).
+        // A rejected genesis record needs no action. A node that is not among the cluster's first voters sends join
+        // requests instead (place-search.ts).
         break;
     }
   }

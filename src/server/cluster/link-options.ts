@@ -1,4 +1,4 @@
-/** How this node introduces itself to the other members, and how it is linked with them. */
+/** Builds the options for peer connections, including the identity that this node sends in the handshake. */
 import type { Identity } from '../../storage/index.ts';
 import type { PeerIdentity, PeerLinksOptions } from '../../transport/index.ts';
 import { peerFrameBytesMax } from '../../wire/defaults.ts';

@@ -1,6 +1,6 @@
 /**
- * Finds members that have moved to another address. Of two nodes, the one with the smaller name connects. So a node
- * whose address is outdated for the others cannot repair this by itself:
+ * Finds members that have moved to another address. Of any two nodes, the one with the smaller name dials the other. So
+ * a node that has moved cannot simply reconnect; its peers must first learn the new address:
  *
  *   n3 has moved     n1 still dials the old address. n3 notices that n1 has not connected, and sends it a join request
  *                    (place-search.ts)
@@ -18,8 +18,9 @@ import { isLoopback } from '../config/resolve.ts';
 interface Heard {
   readonly question: PlaceWanted;
   /**
-   * The member's address in the log when the request arrived. The request may replace only that address. Otherwise two
-   * members that reach a node at different addresses would overwrite each other's address forever.
+   * The member's address in the log when its join request arrived. The request is valid only while the log still has
+   * this address. Otherwise two members that reach one node at different addresses would overwrite the logged address
+   * in turn, forever.
    */
   readonly replaces: string;
 }
@@ -28,8 +29,8 @@ export class MovedMembers {
   readonly #heard = new Map<MemberId, Heard>();
 
   /**
-   * Stores a member's join request. Returns true if its address differs from that of the previous request. Call it only
-   * for members, so that the memory stays bounded.
+   * Stores a member's join request. Returns true if its address differs from that of the previous request. Do not call
+   * it for non-members, whose requests could fill the memory.
    */
   hear(id: MemberId, question: PlaceWanted, inLog: string): boolean {
     const isNew = this.#heard.get(id)?.question.address !== question.address;

@@ -35,12 +35,12 @@ function otherCluster({ clusterName, dataDir }: NodeSettings, genesis: Genesis):
 }
 
 /**
- * Returns an error if the `peers` setting lacks a founding member whose address is not stored anywhere else. The
- * setting may also list nodes that are not members yet.
+ * Returns an error if the address of one of the cluster's first voters is neither in the `peers` setting nor in the
+ * data directory. Extra nodes in `peers` are allowed.
  */
 function unknownAddress({ peers }: NodeSettings, { genesis, membership }: Identity): QuorateError | null {
-  // After the first membership change, the roster has all addresses. Until then there is no roster, even in a
-  // membership that another node has sent.
+  // Skip the check if the stored membership has a roster (the addresses of all members). The roster exists only after
+  // the first membership change.
   if (genesis === null || membership?.membership.roster !== undefined) return null;
   const given = peers.map(({ id }) => id);
   const missing = genesis.voters.filter(({ id }) => !given.includes(id)).map(({ id }) => id);

@@ -1,4 +1,4 @@
-/** The relation of this node to the others: its connections, the founding of the cluster, and the members. */
+/** Manages this node's peers: the connections to them, the founding of the cluster, and the membership. */
 import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
@@ -22,8 +22,8 @@ import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions } from './link-options.ts';
 
 /**
- * A node that has no leader asks the other nodes for the current membership. It does so after at least this many
- * election timeouts, and at most twice as many.
+ * A node that has no leader asks the other nodes for the current membership. Before asking, it waits for 1 to 2 times
+ * this number of election timeouts.
  */
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
@@ -31,11 +31,11 @@ export interface PeersEffects {
   /** Passes an event to the consensus core. */
   post(event: LoopEvent): void;
   core(): RunningCore | null;
-  /** Called once, when the genesis record of the cluster is durable on this node. */
+  /** Called once, when the cluster's genesis record (cluster id and first voters) is durable on this node. */
   founded(genesis: Genesis): void;
   /** A cluster has accepted this node as a member. */
   admitted(genesis: Genesis, membership: MembershipAt): void;
-  /** Called when the cluster has permanently replaced or removed the member with this data directory. */
+  /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
   replaced(why: string): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   patience(): number;
@@ -55,7 +55,7 @@ export class Peers {
   readonly members: ClusterMembers;
   /** The connected nodes with their client addresses. */
   readonly linked = new Map<MemberId, string>();
-  /** The member id, with its incarnation, of each connected name. */
+  /** Maps the name of each connected node to its member id, which also identifies the node's data directory. */
   readonly #ids = new Map<string, MemberId>();
   /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
   readonly #goneSince = new Map<MemberId, Millis>();
@@ -139,7 +139,10 @@ export class Peers {
     return `${replaces.reason}; asking the other nodes to let it join again${refusal === null ? '' : `: ${refusal}`}`;
   }
 
-  /** A directory that replaces a lost one must not take part in founding a cluster. */
+  /**
+   * False if this data directory replaces a lost one. Such a node must rejoin its cluster; it must not create a new
+   * cluster.
+   */
   get #mayFound(): boolean {
     return this.#identity.replaces === null;
   }
@@ -158,7 +161,10 @@ export class Peers {
     else socket.terminate();
   }
 
-  /** Sends a message to a member. The message is dropped unless exactly that incarnation of the node is connected. */
+  /**
+   * Sends a message to a member. The message is dropped if the node is not connected, or if it runs with a different
+   * data directory than the member id names.
+   */
   send(peer: MemberId, message: PeerMessage): void {
     if (this.linked.has(peer)) this.#links.send(nameOf(peer), message);
   }
@@ -177,8 +183,9 @@ export class Peers {
   }
 
   /**
-   * Handles the answer that this node is a member. A fresh node joins the cluster. A node that has a genesis record,
-   * perhaps received after it asked, only updates its membership.
+   * Handles a peer's answer that this node is a member. A node without a cluster now joins the cluster. A node that
+   * already has a cluster (a genesis record) only updates its membership. The record may have arrived after the node
+   * asked to join.
    */
   #admitted(genesis: Genesis, membership: MembershipAt): void {
     if (this.#identity.genesis === null && this.#founding.isFresh)
@@ -222,9 +229,9 @@ export class Peers {
   }
 
   /**
-   * Answers a join request. Only the leader adds members, and a new node may not know the leader's address, so the
-   * request is also forwarded to all connected peers. The request of an existing member is forwarded later, by
-   * `#tellMoves`, once the member was reached at its new address.
+   * Answers a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
+   * members and the new node may not know the leader's address. An existing member's request announces a new address;
+   * `#tellMoves` forwards it once this node has reached the member there.
    */
   #asked(question: PlaceWanted): PeerMessage {
     const answer = this.members.answer(question, this.#effects.core(), this.#links);
@@ -238,8 +245,8 @@ export class Peers {
   }
 
   /**
-   * Returns the nodes to ask for the membership. Without a reachable leader, these are all other nodes. Otherwise they
-   * are the members that should have connected to this node but have not.
+   * Returns the nodes to ask for the current membership. If no leader is reachable, returns all other nodes. Otherwise
+   * returns the members that should have connected to this node but have not.
    */
   #silent(hasPlace: boolean): readonly PeerAddress[] {
     const core = this.#effects.core();
@@ -263,8 +270,8 @@ export class Peers {
 
   #warned(warning: LinkWarning): void {
     if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
-    // A peer's data directory was refused (INCARNATION_FENCED). That needs no warning: one of the two nodes has an
-    // outdated membership or must rejoin, and asking the other nodes resolves both cases.
+    // The handshake has refused a data directory that is not a member. One of the two nodes has an outdated membership
+    // or must rejoin. Asking the other nodes resolves both cases, so no warning is logged.
     this.#search.hurry();
   }
 }

@@ -1,5 +1,6 @@
 /**
- * Asks the other nodes for membership (cluster-members.ts) in these cases:
+ * Sends join requests, with which a node asks to become a member or learns the current membership (cluster-members.ts
+ * answers them). They are sent in these cases:
  *
  *   the data directory is new          from the start until the node is a member
  *   there was no leader for long       the members may have changed: the others may no longer connect to this node,
@@ -34,7 +35,7 @@ export interface PlaceSearchOptions {
 
 export interface PlaceSearchEffects {
   admitted(genesis: Genesis, membership: MembershipAt): void;
-  /** Called when the cluster has permanently replaced or removed the member with this data directory. */
+  /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
   replaced(why: string): void;
   /** Called with a log message whenever a peer gives a new reason why this node cannot join yet. */
   waits(why: string): void;
@@ -42,9 +43,10 @@ export interface PlaceSearchEffects {
 }
 
 /**
- * This node stops if peers keep reporting another running process with its name for this long, and for at least twice
- * `everyMs`. A shorter report may be false: a connection to a dead machine can seem alive for up to 30 heartbeats
- * (transport/peers/link-tuning.ts). A real duplicate is reported again every second.
+ * Peers may report that another process is running under this node's name. This node stops if the reports continue for
+ * `RIVAL_MS`, and for at least twice `everyMs`. Reports over a shorter time may be false, because a connection to a
+ * dead machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts). A real duplicate is reported
+ * every second.
  */
 const RIVAL_MS: Millis = 5_000;
 const RIVAL_SILENT_MS: Millis = 3_000;
@@ -81,8 +83,8 @@ export class PlaceSearch {
   }
 
   /**
-   * Asks for the membership at once. Called when a handshake has refused a data directory, which suggests that the
-   * members have changed.
+   * Asks the other nodes for the current membership at once. Called when a peer handshake fails because a data
+   * directory is not a member, which suggests that the membership has changed.
    */
   hurry(): void {
     if (this.#isStopped || this.#seeker !== null) return;
@@ -128,7 +130,7 @@ export class PlaceSearch {
     if (this.#isStopped) return;
     if (code === 'EPOCH_FENCED') return this.#effects.replaced(why);
     if (code === 'INCARNATION_FENCED') return this.#hasRival(why);
-    // This version does not support the cluster's feature level. Stop, as for a data directory with such a level.
+    // This version of Quorate does not support the cluster's feature level (format and protocol version), so stop.
     if (code === 'PROTOCOL_MISMATCH') return this.#effects.failed(new QuorateError(code, why));
     const isKnown = this.#refusals.get(peer) === why;
     this.#refusals.delete(peer);

@@ -1,7 +1,7 @@
 /**
- * Tracks the feature levels that the members support (docs/storage.md#feature-levels). A member's level counts only
- * after the member has been connected for ten seconds. So if a new version fails right after its start, the level has
- * not been raised yet, and the node can still be downgraded.
+ * Tracks the feature levels (format and protocol versions) that the members support (docs/storage.md#feature-levels). A
+ * member's level counts only after the member has been connected for ten seconds. So if a new version fails right after
+ * its start, the cluster's level has not been raised yet, and the node can still be downgraded.
  */
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { HostClock } from '../contract/host.ts';
@@ -14,7 +14,7 @@ export class SupportedLevels {
   readonly #startedAt: Millis;
   readonly #peers = new Map<MemberId, { readonly level: number; readonly since: Millis }>();
 
-  /** `own`: the highest level that this node supports. */
+  /** `own` is the highest feature level (format and protocol version) that this node supports. */
   constructor(clock: Pick<HostClock, 'now'>, own: number) {
     this.#clock = clock;
     this.#own = own;

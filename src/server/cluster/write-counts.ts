@@ -1,6 +1,6 @@
 /**
- * Detects that a node runs on an older copy of its data directory. Such a directory looks sound by itself. So every
- * node remembers how many durable writes each of the others has reported:
+ * Detects that a node runs on an older copy of its data directory. The copy is internally consistent, so only peers can
+ * notice. Every node remembers how many durable writes each of the others has reported:
  *
  *   on connecting, and twice a second  ─ durableWrites 812 ─►   the peer remembers 812, and stores it periodically
  *   the node starts on an older copy   ─ durableWrites 790 ─►   the peer ignores the node's votes and acknowledgements
@@ -20,8 +20,8 @@ import type { HostClock } from '../contract/host.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 
 /**
- * The interval at which this node reports its write count to its peers. It is shorter than the time until a node that
- * has just connected can start an election.
+ * The interval at which this node reports the number of its durable log writes to its peers. The interval is shorter
+ * than the time that a newly connected node waits before it can start an election.
  */
 const SAY_EVERY_MS: Millis = 500;
 /**
@@ -51,7 +51,9 @@ export class WriteCounts {
   /** The write count when the log was opened. `#told` has the peers that have been sent this count. */
   #writesFound = 0;
   readonly #told = new Set<MemberId>();
-  /** Peers that have reported fewer writes than before. Their Raft messages are dropped. */
+  /**
+   * Peers that have reported fewer durable writes than before, and so have lost data. Their Raft messages are dropped.
+   */
   readonly #forgetful = new Set<MemberId>();
   #isSaved = true;
   /** True while a save is in progress. A save may outlast the interval, and two writes of the file must not overlap. */
@@ -94,8 +96,8 @@ export class WriteCounts {
   }
 
   /**
-   * Filters an event for the loop: removes the Raft messages of a peer that runs on an older copy of its data
-   * directory. When a peer connects, this also sends it the write count, before the core can send anything.
+   * Filters an event before it reaches the node's event loop: removes the Raft messages of a peer that runs on an older
+   * copy of its data directory. When a peer connects, also sends it this node's write count, ahead of any Raft message.
    */
   admit(event: LoopEvent): LoopEvent {
     if (event.type === 'peerDown') {
