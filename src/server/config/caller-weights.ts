@@ -4,7 +4,10 @@ import type { Caller, CallerWeights, ClientCaller } from '../../kv/contract/call
 import { callerAt, isCaller } from '../../wire/names/callers.ts';
 import { integer, type Kind } from './kinds.ts';
 
-/** The range of a weight. A log entry could store more, but a weight of 1000 already gives a share of 99.9 %. */
+/**
+ * Parses a caller's weight. The log format allows more than 1000, but that weight already gives a caller 99.9 % of the
+ * capacity when it competes with a caller of weight 1.
+ */
 const weight = integer('count', 1, 1_000);
 const RULE =
   'callers as quorate session list shows them, each with a number from 1 to 1000: token:ci=10,cert:app=2,address:10.0.0.7=4';

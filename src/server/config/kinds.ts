@@ -126,7 +126,7 @@ function addressOf(text: string): HostPort | null {
   const port = Number(digits);
   if (host === undefined || port < 1 || port > 65_535) return null;
   if (bracketed !== undefined && isIP(bracketed) !== 6) return null;
-  // Digits and dots are meant as an address, so 127.0.0.300 is not accepted as a host name.
+  // A host of only digits and dots must be a valid IPv4 address, so that 127.0.0.300 does not pass as a host name.
   if (/^[\d.]+$/.test(host) && isIP(host) !== 4) return null;
   return { host, port };
 }
@@ -150,8 +150,8 @@ export const peers: Kind<readonly PeerAddress[]> = {
 };
 
 /**
- * Removes duplicate pairs of id and address. In Kubernetes all nodes share one list, to which each node appends itself,
- * whether it is already in the list or was added later.
+ * Removes duplicate pairs of id and address. Duplicates occur in Kubernetes, where each node appends itself to a shared
+ * list of peers that may already contain it.
  */
 function withoutRepeats<T>(pairs: readonly (readonly [string, T])[]): readonly (readonly [string, T])[] {
   return pairs.filter(

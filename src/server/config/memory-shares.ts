@@ -41,8 +41,8 @@ export interface MemoryShares {
   /** The memory for requests that are not answered yet. */
   readonly requests: number;
   /**
-   * The minimum memory for current and historical values; values beyond the budget move to the scratch file. Larger
-   * machines get a larger budget (memory.ts).
+   * The minimum memory budget for current and historical values. Larger machines get a larger budget (memory.ts).
+   * Values that exceed the budget are moved to a scratch file on disk.
    */
   readonly valuesMin: number;
   /** The memory for answers that clients have not read yet, and for their watches. */

@@ -3,7 +3,7 @@
  *
  *   with 1 GiB   with 4 GiB
  *       64 MiB      1 GiB     values
- *      204 MiB    768 MiB     clients: two thirds for untaken answers and incomplete requests, one third for watches
+ *      204 MiB    768 MiB     clients: two thirds for unread answers and incomplete requests, one third for watches
  */
 import { DEFAULT_LIMITS } from '../../wire/defaults.ts';
 import { sharesOf } from './memory-shares.ts';
@@ -28,9 +28,9 @@ export const MEMORY_BUDGET_BYTES: Setting<number> = {
 };
 
 /**
- * Returns the default memory budget for values: half of the memory above 896 MiB, and at most 1 GiB. In a container of
- * 1 GiB, a node that was busy with large values used up to 900 MiB besides the values, mostly memory that V8 and
- * LevelDB had not released yet (docs/limits.md). The other half is for keys and the page cache.
+ * Returns the default memory budget for values: half of the memory above 896 MiB, and at most 1 GiB. The other half is
+ * for keys and the page cache. The 896 MiB are overhead: in a 1 GiB container, a node that was busy with large values
+ * used up to 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet (docs/limits.md).
  */
 export function memoryBudgetFor(memoryBytes: number): number {
   return Math.min(GIB, Math.max(sharesOf(memoryBytes).valuesMin, Math.floor((memoryBytes - 896 * MIB) / 2)));

@@ -1,4 +1,6 @@
-/** Turns the given settings into those that a node can start with. Checks every value, and that they fit together. */
+/**
+ * Resolves the settings of a node: fills in defaults, validates each value, and checks that the values are consistent.
+ */
 import { readFile } from 'node:fs/promises';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -139,14 +141,14 @@ function checkTogether(settings: NodeSettings): void {
       hint: 'leave one of them out',
     });
   }
-  // Without TLS, anyone who can read the network traffic could use the token.
+  // Tokens require TLS, because anyone who can read unencrypted traffic could steal a token.
   if (accessTokens !== null && tls === null)
     throw invalid('accessTokens needs tls, because a token is a secret');
   if (tls === null) refuseOpenPorts(settings);
   if (formatEndpoint(clientListen) === formatEndpoint(peerListen)) {
     throw invalid(`client and peer are both ${formatEndpoint(clientListen)}; each needs a port of its own`);
   }
-  // A single lost heartbeat must not cause an election.
+  // The election timeout must span at least three heartbeats, so that one lost heartbeat does not cause an election.
   if (minMs < 3 * heartbeatMs) {
     throw invalid(
       `electionTimeoutMinMs is ${minMs} with heartbeatMs ${heartbeatMs}; allowed: 3 heartbeats (${3 * heartbeatMs}) or more`,

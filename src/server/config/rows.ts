@@ -16,7 +16,9 @@ export type Fallback<T> =
   | { readonly type: 'derived'; readonly from: string }
   | { readonly type: 'required' };
 
-/** A setting without its type, with everything that is needed to name, check and print it. */
+/**
+ * A setting with its value type erased, so that all settings fit in one list. It can still be validated and printed.
+ */
 export interface SettingRow extends Pick<Setting<unknown>, 'key' | 'group' | 'about'> {
   readonly metavar: string;
   readonly fallback: Fallback<string>;

@@ -46,8 +46,8 @@ export interface NodeSettings {
   /** The disk space to keep free, in bytes. 0 disables the check of free space. */
   readonly diskReserveBytes: number;
   /**
-   * The memory that this process may use: of the machine, or of its container if that has less. Infinity means no
-   * limit.
+   * The memory that this process may use, in bytes: the machine's memory, or the container's limit if that is lower.
+   * Infinity means no limit.
    */
   readonly memoryBytes: number;
   /** The part of `memoryBytes` that may hold values. Values beyond it move to a scratch file. */
@@ -95,7 +95,8 @@ export interface NodeLimits {
   readonly watchesPerConnectionMax: number;
   readonly clientMemoryBytes: number;
   /**
-   * The weights of callers. A caller with weight N gets N times the share of a normal caller in all fair limits.
+   * The weights of callers (client identities). Wherever the node divides capacity among callers, a caller with weight
+   * N gets N times the normal share.
    * @default 1 for every caller
    */
   readonly callerWeights?: CallerWeights;
