@@ -1,13 +1,14 @@
 /**
  * Limits the rate of background work, so that it does not delay clients. Without a limit, a node that catches up would
- * fetch data as fast as it can, and a snapshot has to be complete only before the next one is due.
+ * fetch data as fast as it can. A snapshot need not be fast either: it only has to finish before the next one is due.
  *
  *                        without client writes    with client writes
  *   sending to a peer    80 MiB/s                 10 MiB/s, plus twice the write rate, so that the peer catches up
  *   making a snapshot    2 MiB/s                  2 MiB/s, plus 0.6 times the write rate
  *
- * 80 MiB/s is most of a 1 Gbit/s link. A snapshot is slow even without writes, because there may be reads. The next
- * snapshot is due when the log has grown by twice the snapshot's size, so the factor 0.6 finishes shortly before that.
+ * 80 MiB/s is most of a 1 Gbit/s link. Snapshots are throttled even without writes, because clients may be reading. The
+ * next snapshot is due when the log has grown by twice the snapshot's size, so with the factor 0.6 a snapshot finishes
+ * shortly before the next.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { HostClock } from './host.ts';
@@ -20,8 +21,8 @@ const QUIET_MS = 1_000;
  */
 const MADE_UP_MS = 2_000;
 /**
- * The rate is raised so that a snapshot of any size takes at most this many seconds. History that the snapshot has not
- * written yet must stay in memory until then.
+ * The longest time that a throttled snapshot may take, in seconds; the rate is raised for large snapshots. The limit
+ * exists because history must stay in memory until the snapshot has written it.
  */
 const DONE_WITHIN_S = 15 * 60;
 

@@ -1,7 +1,7 @@
 /**
- * A round-robin queue of work. Callers take turns, and the connections of a caller share its turns. So a caller with a
- * hundred connections gets as many turns as a caller with one. A caller with weight N gets N turns in a row
- * (kv/contract/caller.ts).
+ * A round-robin queue of work. Callers (client identities) take turns, and all connections of a caller share that
+ * caller's turns. So a caller with a hundred connections gets as many turns as a caller with one. A caller with weight
+ * N gets N turns in a row (kv/contract/caller.ts).
  */
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 
@@ -25,7 +25,9 @@ export class CallerTurns<Key, Work> {
     return this.#callers.size === 0;
   }
 
-  /** Returns the first caller that may have its turn now, and its first key. */
+  /**
+   * Returns the next caller in round-robin order for which `mayHaveTurn` is true, and the key of its oldest work item.
+   */
   firstOf(mayHaveTurn: (caller: Caller) => boolean): { readonly caller: Caller; readonly key: Key } | null {
     for (const [caller, { works }] of this.#callers) {
       if (!mayHaveTurn(caller)) continue;

@@ -5,8 +5,8 @@ import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from './leader-view.ts';
 
 /**
- * The retry delay that is suggested to clients, by error code. Queues drain quickly, and free disk space is checked
- * once a second.
+ * The retry delay that is suggested to clients, by error code. The delay for OVERLOADED is short because queues drain
+ * quickly. The delay for NO_SPACE matches the check of free disk space, which runs once a second.
  */
 const RETRY_AFTER_MS: Partial<Record<ErrorCode, Millis>> = { OVERLOADED: 50, NO_SPACE: 1_000 };
 

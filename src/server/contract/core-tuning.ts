@@ -1,4 +1,4 @@
-/** The tuning of the core, with the reason for each value. */
+/** Internal limits and delays of the Raft core and the node's event loop, with the reason for each value. */
 import { sharesOf } from '../config/memory-shares.ts';
 
 export interface CoreTuning {
@@ -27,18 +27,18 @@ export const CORE_LIMITS: AllTuning = {
    */
   writesInFlightMax: 1,
   /**
-   * How long a new commit index may wait to be sent along with the next append. A client that sends one put after
-   * another causes that append within this time.
+   * How long the leader may delay announcing a new commit index, in order to piggyback it on the next append. If a
+   * client sends puts back to back, the next append follows within this time.
    */
   commitDelayMs: 3,
   /**
-   * To confirm a read, the leader first asks only a quorum, and the other followers after this delay. It is several
-   * times the usual response time, so the others are rarely asked, yet hardly noticeable for a read.
+   * To confirm a linearizable read, the leader first contacts only a quorum, and contacts the other followers after
+   * this delay. The delay is several times the usual response time, so it rarely expires, yet it adds little to a read.
    */
   readHedgeMs: 5,
   /**
-   * The limit of unacknowledged appends to one follower. It covers a round trip at full load plus one turn of work on
-   * both nodes. The next heartbeat detects lost messages.
+   * The maximum number of unacknowledged appends to one follower. This is enough for a round trip at full load, plus
+   * one event-loop turn on each of the two nodes. If appends are lost, the next heartbeat detects the loss.
    */
   windowMessages: 64,
   windowBytes: 2 * 1024 * 1024,
@@ -53,13 +53,13 @@ export const CORE_LIMITS: AllTuning = {
    */
   entryBytesMax: 64 * 1024,
   /**
-   * The state machine executes at most this many steps in one turn, which takes about 4 ms. So a deletion that takes
-   * seconds is spread over many turns, with heartbeats and votes in between.
+   * The state machine executes at most this many steps (units of about 2 µs of work) in one event-loop turn, about 4 ms
+   * in total. So a deletion that takes seconds is spread over many turns, with heartbeats and votes in between.
    */
   stepsPerTurn: 2_048,
   /**
-   * The size limit for uncommitted entries in the log. It must be equal on all nodes, whatever their memory, because a
-   * node that catches up refuses a log with more uncommitted data than its own limit.
+   * The size limit for uncommitted entries in the log. It must be the same on all nodes and cannot depend on their
+   * memory, because a node that catches up refuses a log with more uncommitted data than its own limit.
    */
   uncommittedBytesMax: 64 * 1024 * 1024,
   /**
@@ -79,8 +79,8 @@ export const CORE_LIMITS: AllTuning = {
    */
   openAtFirst: 8_192,
   /**
-   * The leader proposes at most this many uncommitted bytes; further requests wait in the fair queue. This is several
-   * times what a link or a disk processes at once, so neither becomes idle.
+   * The leader proposes at most this many uncommitted bytes; further requests wait in a queue. This is several times
+   * what the network or the disk processes at once, so neither becomes idle.
    */
   proposedBytesMax: 4 * 1024 * 1024,
   /** The memory limit for the open requests of all clients together. */

@@ -1,4 +1,4 @@
-/** The interface of a node's consensus core for the other folders. `node/node-core.ts` implements it. */
+/** The interface through which other modules use a node's running consensus core. `node/node-core.ts` implements it. */
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';

@@ -8,9 +8,10 @@ export function asQuorateError(cause: unknown): QuorateError {
   return new QuorateError('INTERNAL', `the node stopped: ${message}`, { cause });
 }
 
-/** Returns the error for an exception in the loop. */
+/** Converts an exception from the node's event loop into the error with which the node stops. */
 export function brokenInvariant(error: unknown): QuorateError {
-  // A QuorateError is not a bug, so it is passed on: a value could not be read back from the scratch file.
+  // Pass a QuorateError on unchanged. It reports an I/O failure and not a bug: a value that was moved to disk could not
+  // be read back.
   if (QuorateError.is(error)) return error;
   const message = error instanceof Error ? error.message : String(error);
   return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });

@@ -1,4 +1,4 @@
-/** Failures that a drill can cause in a node. */
+/** The faults that a drill (a failover test that an operator requests) can inject into a node. */
 import type { Millis } from '../../raft/contract/types.ts';
 
 /**

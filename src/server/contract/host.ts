@@ -1,6 +1,6 @@
 /**
- * What a node uses of its machine: time, randomness, a disk and a network. `machineHost` is the real machine, and the
- * simulator has another one. No other part of the node accesses them.
+ * The node's interface to its machine: time, randomness, disk and network. The node accesses these only through this
+ * interface. `machineHost` implements it for a real machine, and the simulator has its own implementation.
  */
 import type { StateMemory } from '../../kv/rows/cold-blocks.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
@@ -44,7 +44,10 @@ export interface NodeHost {
   readonly certificateValidMs?: () => Millis;
   /** Returns the number of requests that failed authentication, by the kind of credential that they had. */
   readonly unauthenticated?: () => ReadonlyMap<string, number>;
-  /** Returns true if the access token has this name, and records a failed attempt. Missing without TLS. */
+  /**
+   * Checks an etcd login: returns true if `token` is the access token called `name`. Failed attempts are recorded.
+   * Missing without TLS.
+   */
   readonly logIn?: (name: string, token: string, address: string) => boolean;
   /** The source of the access rules. If it is missing, every caller may do everything. */
   readonly rules?: RulesSource;
@@ -52,12 +55,12 @@ export interface NodeHost {
   readonly audit?: Audit;
   /** Injects the faults of drills. Present only if drills are allowed. */
   readonly faults?: Faults;
-  /** Overrides the core's own limits. */
+  /** Overrides internal limits and delays of the consensus core (core-tuning.ts). */
   readonly coreTuning?: Partial<CoreTuning>;
   /** Overrides the limits of the state machine. They must be the same on every node of a cluster. */
   readonly sessionLimits?: SessionLimits;
   /**
-   * The feature levels that this node supports.
+   * The range of feature levels (format and protocol versions) that this node supports.
    * @default LEVELS
    */
   readonly levels?: VersionRange;
@@ -100,13 +103,16 @@ export type NodeDirectory = Pick<
 export interface HostClock extends Clock {
   /** Returns whole milliseconds of a monotonic clock. */
   now(this: void): Millis;
-  /** Runs the task after all events that have already arrived. */
+  /** Schedules the task to run after all I/O events that have already arrived, like `setImmediate`. */
   endOfTurn(this: void, task: () => void): Cancel;
 }
 
-/** Hooks with which tests and the simulator observe the loop. They are called within a turn and must change nothing. */
+/**
+ * Hooks with which tests and the simulator observe the node's event loop. They run inside the loop and must not change
+ * any state.
+ */
 export interface LoopTap {
-  /** Called before the first turn, with the last entry that the state machine contains. */
+  /** Called once before the event loop starts, with the last log entry that the restored state machine contains. */
   restored(last: Position): void;
   drained(output: Output): void;
   /** Called after the state machine has applied the entry. */
@@ -115,7 +121,7 @@ export interface LoopTap {
    * Called when a read is answered from the current state. `ageMs` is the staleness of that state, or -1 if unknown.
    */
   read(level: ReadLevel, ageMs: Millis): void;
-  /** Called at the end of a turn, before queued messages are sent. */
+  /** Called at the end of each event-loop turn, before queued messages are sent. */
   turned(): void;
 }
 
@@ -143,10 +149,10 @@ export interface Survived {
 
 export interface ScrubPace {
   readonly bytesPerSecond: number;
-  /** The delay between the start of the node and the first scrub pass. */
+  /** The delay between the start of the node and the first scrub (a background check of the disk for damaged data). */
   readonly firstMs: Millis;
-  /** The pause between two scrub passes, if the earlier pass found no damage. */
+  /** The pause after a scrub (a background check of the disk) that found no damage. */
   readonly everyMs: Millis;
-  /** The pause before the next scrub pass, if the last pass found damage. */
+  /** The pause after a scrub (a background check of the disk) that found damage. */
   readonly againMs: Millis;
 }

@@ -19,17 +19,17 @@ export class LeaderView {
   #leader: MemberId | null = null;
   #role: Role = 'follower';
   #isHandover = false;
-  /** When the last leader was lost; meaningful only while there is none. */
+  /** When the last leader was lost; meaningful only while there is no leader. */
   #lostAt: Millis;
-  /** When this node learned of the current leader; meaningful only while there is one. */
+  /** When this node learned of the current leader; meaningful only while there is a leader. */
   #ledSince: Millis;
   readonly #links = new Map<MemberId, number>();
   #linksEver = 0;
 
   /**
-   * The number of the first batch of writes or reads that this core forwards to a leader. It must exceed all batch
-   * numbers of earlier cores of this process, because answers to those batches may still arrive on the same
-   * connections. So it is derived from the clock: no core sends a thousand batches in a millisecond.
+   * The first sequence number for the batches of requests that this node forwards to the leader. The consensus core can
+   * restart within one process, and answers to batches from before the restart may still arrive. So the number must
+   * exceed all earlier ones. It is the clock times 1000, because a node sends fewer than 1000 batches per millisecond.
    */
   readonly firstBatch: number;
 
@@ -105,8 +105,8 @@ export class LeaderView {
 
   /**
    * Returns the number of the current connection to a peer, or null if there is none. Each connection has a new number.
-   * A request is answered on the connection on which it arrived or not at all, because the next connection may belong
-   * to another process whose requests also count from 1.
+   * The node uses the number to answer a peer's request only on the connection on which it arrived. A later connection
+   * may belong to a restarted peer that reuses the request ids.
    */
   linkTo(peer: MemberId): number | null {
     return this.#links.get(peer) ?? null;

@@ -1,4 +1,4 @@
-/** The events and effects of a node's loop. Everything that the loop knows arrives as one of these events. */
+/** The inputs (events) and outputs (effects) of a node's event loop. The loop learns of the outside only by events. */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { HistoryKept } from '../../kv/history/compaction.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
@@ -56,11 +56,11 @@ export type LoopEvent =
   | { readonly type: 'reconfigure'; readonly membership: Membership }
   /** Shuts the loop down: it transfers leadership, answers open requests, and then calls `stopped`. */
   | { readonly type: 'stop' }
-  /** Make another node the leader, if it can take over at once. */
+  /** Transfers leadership to another node. Fails if that node cannot take over at once. */
   | ({ readonly type: 'transfer' } & TransferRequest)
-  /** Memory for answers may be free again, so reads that `AnswerMemory` had no room for can be retried. */
+  /** Memory for answers may be free again, so reads that were waiting for that memory can be retried. */
   | { readonly type: 'answersTaken' }
-  /** If this node leads, make another one the leader as soon as possible. */
+  /** If this node is the leader, it transfers leadership to any other node as soon as possible. */
   | { readonly type: 'handOver' };
 
 /** Accounts for the memory of answers that clients have not read yet (client-memory.ts). */
@@ -69,13 +69,13 @@ export interface AnswerMemory {
    * Returns true if there is memory to answer a read of this caller. If not, its reads must wait for `answersTaken`.
    */
   hasRoomFor(caller: Caller): boolean;
-  /** Reserves memory for an answer that was created in this turn and is not sent yet. */
+  /** Reserves memory for an answer that was created in this event-loop turn and is not sent yet. */
   willSend(bytes: number): void;
 }
 
 /**
- * The effects of the loop. None of them returns a result; results arrive as events. Messages are queued until the turn
- * ends.
+ * The effects of the node's event loop. They return no results; results arrive later as events. Outgoing messages are
+ * queued until the end of the event-loop turn.
  */
 export interface LoopPorts {
   persist(write: Write): void;
@@ -113,10 +113,16 @@ export interface NodeLoopOptions {
   readonly heldBytesMax: number;
   /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */
   readonly proposedBytesMax: number;
-  /** The maximum number of steps that the state machine executes in one turn. See `Applier`. */
+  /**
+   * The maximum number of steps (units of about 2 µs of work) that the state machine executes in one event-loop turn.
+   * See `Applier`.
+   */
   readonly stepsPerTurn: number;
   readonly history: HistoryKept;
-  /** The highest cluster time in the stored log and in the restored state, in milliseconds. */
+  /**
+   * The highest cluster time in the stored log and in the restored state. Cluster time is the timestamp, in
+   * milliseconds, that the leader writes into each log entry.
+   */
   readonly clusterTimeMs: Millis;
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
@@ -137,7 +143,10 @@ export interface NodeLoopOptions {
 export interface TransferRequest {
   /** The name of the new leader. null selects the follower with the longest log among those that can take over. */
   readonly to: string | null;
-  /** Called once with the outcome of the transfer, within a turn. Never called if the core stops before the outcome. */
+  /**
+   * Called once, from inside the node's event loop, with the outcome of the transfer. Not called if the consensus core
+   * stops first.
+   */
   readonly answer: (outcome: TransferOutcome) => void;
 }
 
@@ -151,7 +160,7 @@ export type TransferOutcome =
     }
   | { readonly ok: false; readonly reason: string };
 
-/** What a core knows of its cluster when it starts. */
+/** The identity of this node and its cluster, which is known when the consensus core starts. */
 export interface ClusterFacts {
   readonly self: MemberId;
   readonly clusterId: string;

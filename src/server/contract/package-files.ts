@@ -1,6 +1,6 @@
 /**
- * Finds files of this package. Bundles move code to other depths, so a path relative to a source file would not hold:
- * `dist/server/contract/` becomes `dist/bin/`.
+ * Locates files of this package. A fixed path relative to this source file would not work, because bundling moves the
+ * code to another depth: from `dist/server/contract/` to `dist/bin/`.
  */
 import { readFileSync } from 'node:fs';
 
@@ -9,7 +9,7 @@ const [, root = '', code = ''] = /^(.*\/)(src|dist)\//.exec(import.meta.url) ?? 
 /** The folder with all code: `src/`, or `dist/` after a build. */
 export const CODE_FOLDER = new URL(`${root}${code}/`);
 
-/** The version in `package.json`. Read once, so that a status does not wait for a disk. */
+/** The version in `package.json`. Read once, so that status requests need no disk access. */
 export const PACKAGE_VERSION: string = readVersion();
 
 function readVersion(): string {

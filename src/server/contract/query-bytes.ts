@@ -2,7 +2,10 @@
 import type { AnyQuery, Compare, KeyRange, ReadStep } from '../../kv/contract/operation.ts';
 import { isLeaseQuery } from '../../kv/contract/query-kinds.ts';
 
-/** The objects for a key, a condition or a step of a transaction, in addition to its bytes. */
+/**
+ * The estimated memory overhead of one key, condition or transaction step in a query, excluding its key and value
+ * bytes.
+ */
 const ITEM_BYTES = 128;
 
 export function queryBytes(query: AnyQuery): number {

@@ -1,6 +1,7 @@
 /**
- * All open requests of this node's clients, with their deadline and memory. A request is settled exactly once. Other
- * objects may keep references to settled requests, and drop them when they next find them.
+ * Tracks all open (unanswered) requests of this node's clients, with their deadlines and memory. Each request is
+ * settled exactly once: it is answered, fails or is abandoned. Queues elsewhere may still hold a settled request, and
+ * drop it when they next see it.
  */
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 import type { AnyQuery, Bytes } from '../../kv/contract/operation.ts';
@@ -32,7 +33,7 @@ export interface WriteRequest extends RequestHead {
   readonly sequence: number;
   /** The operation as the client encoded it. It has already been validated. */
   readonly operation: Bytes;
-  /** True from the moment the write may be in the log of some leader, until it is known to be lost. */
+  /** True if the write may still take effect: it may be in some leader's log, and is not known to be lost. */
   mayApply: boolean;
 }
 
@@ -107,7 +108,7 @@ interface Load {
 }
 
 export class RequestTable {
-  /** The time of the last event or turn. */
+  /** The current time, updated at each event and each event-loop turn. */
   now: Millis = 0;
   readonly #open = new Map<ConnectionId, SequenceMap<ClientRequest>>();
   readonly #emptied = new EmptiedMaps();
@@ -158,7 +159,10 @@ export class RequestTable {
     return this.#open.get(connection)?.size ?? 0;
   }
 
-  /** Returns the size of the open renewals of a connection. This examines all of its requests. */
+  /**
+   * Returns the total size of a connection's unanswered lease and session renewals. Scans all requests of the
+   * connection.
+   */
   renewedBytes(connection: ConnectionId): number {
     let bytes = 0;
     for (const request of this.#open.get(connection)?.values() ?? []) {
@@ -173,8 +177,8 @@ export class RequestTable {
   }
 
   /**
-   * Returns a connection's fair share of `of` open requests. The total is divided among the active callers by weight,
-   * and each caller's part equally among its active connections.
+   * Returns how many open requests a connection may have, out of a total of `of`. The total is divided among the active
+   * callers by weight, and each caller's part equally among its active connections.
    */
   fairShare({ connection, caller }: Sender, of: number): number {
     const busy = this.#busy.get(caller)?.connections ?? 0;
@@ -237,7 +241,7 @@ export class RequestTable {
     if (this.settle(request)) this.#abandoned(request);
   }
 
-  /** The connection is closed, so its requests are settled without an answer. */
+  /** Abandons all open requests of a closed connection, without answering them. */
   closeConnection(connection: ConnectionId): void {
     for (const request of this.#open.get(connection)?.values() ?? []) this.#abandon(request);
     this.#open.delete(connection);
