@@ -1,6 +1,6 @@
 /**
- * Runs the drills that an operator requests from this node: checks whether one is allowed, stores its record, and
- * causes the fault.
+ * Runs drills: failover tests in which an operator makes the leader fail on purpose. Checks that the drill is allowed,
+ * stores a record of it, and injects the fault.
  */
 import type { KvRecord, TxnOperation } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -48,8 +48,8 @@ export class Drills {
   readonly #node: DrilledNode;
   readonly #newest: NewestDate;
   /**
-   * When the current fault ends, on this node's monotonic clock. Until then no other drill is allowed, although the
-   * isolated node may still believe that it leads.
+   * When the injected fault ends, on this node's monotonic clock. Further drills are refused until then. Checking for
+   * leadership is not enough, because an isolated node may still believe that it leads.
    */
   #struckUntil: Millis = 0;
 
@@ -71,7 +71,8 @@ export class Drills {
   }
 
   /**
-   * Checks that a drill is allowed and stores its record. The caller must answer the request and then call `strike`.
+   * Checks that a drill is allowed and stores its record. The calling code must then answer the operator's request, and
+   * call `strike` to inject the fault.
    */
   async begin(order: DrillOrder): Promise<BegunDrill> {
     const faults = this.#allowed();
@@ -108,7 +109,7 @@ export class Drills {
     return faults;
   }
 
-  /** Returns all stored drills, and rejects if the last one is too recent. */
+  /** Reads the stored records of all drills. Rejects if the last drill is too recent to allow another. */
   async #recorded(faults: Faults): Promise<{
     readonly records: readonly KvRecord[];
     readonly revision: number;
