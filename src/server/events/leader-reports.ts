@@ -16,7 +16,7 @@ export interface LeaderChange {
   readonly leader: string;
   readonly term: Term;
   readonly msAgo: Millis;
-  /** How long this node knew no leader before; 0 if it learned of the loss and the new leader together. */
+  /** How long this node had no leader before this change; 0 if it went directly from the old leader to the new one. */
   readonly withoutMs: Millis;
 }
 
@@ -27,7 +27,8 @@ export class LeaderReports {
   #told: { readonly leader: string; readonly term: Term } | null = null;
   #lostAt: Millis | null = null;
   /**
-   * True during a leadership transfer. A transfer that takes more than one term has failed and counts as a lost leader.
+   * True during a leadership transfer. A transfer that spans more than one Raft term has failed, and counts as a lost
+   * leader.
    */
   #isHandover = false;
   #changes: readonly { readonly change: Omit<LeaderChange, 'msAgo'>; readonly at: Millis }[] = [];
@@ -38,8 +39,8 @@ export class LeaderReports {
   }
 
   /**
-   * Logs changes of leadership; called after every turn. The first leader is not logged here, because the `ready` line
-   * names it. Returns the failover that was completed in this turn, if any.
+   * Logs changes of leadership; called after every event-loop turn. The first leader is not logged here, because the
+   * node's `ready` log line names it. Returns the failover that was completed in this turn, if any.
    */
   turn({ leader: id, term, isHandover }: LeaderView, log: Logger, now: Millis): LeaderLoss | null {
     const leader = id === null ? null : nameOf(id);

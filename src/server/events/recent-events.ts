@@ -67,7 +67,10 @@ export class RecentEvents {
     this.links.take(warning, this.log, this.#clock.now());
   }
 
-  /** Called after every turn of the loop. Returns the failover that was completed in this turn, if any. */
+  /**
+   * Samples the load and logs leader changes. Called after every event-loop turn. Returns the failover that was
+   * completed in this turn, if any.
+   */
   turn({ loop, meters }: Pick<RunningCore, 'loop' | 'meters'>): LeaderLoss | null {
     const now = this.#clock.now();
     this.#load.turn(meters, now - this.#startedAt);

@@ -3,7 +3,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { Histogram } from '../metrics/histogram.ts';
 import type { Meters } from '../metrics/meters.ts';
 
-/** The sampling interval. Sampling needs no timer, because the loop runs a turn with every heartbeat. */
+/** The sampling interval. Sampling needs no timer, because the node's event loop runs at least once per heartbeat. */
 const SAMPLE_MS = 1_000;
 /**
  * The number of samples that are kept: the five minutes that the dashboard shows, plus a margin. Seconds without
@@ -30,11 +30,14 @@ export class RequestLoad {
   #reads: readonly number[] = [];
   #writes: readonly number[] = [];
 
-  /** Takes a sample if a second has passed since the last one. Called after every turn, so the usual path is cheap. */
+  /**
+   * Takes a sample if a second has passed since the last one. Called after every event-loop turn, so it must return
+   * quickly when no sample is due.
+   */
   turn(meters: Meters, uptimeMs: Millis): void {
     const forMs = uptimeMs - this.#sampledAt;
     if (forMs < SAMPLE_MS) return;
-    // A new core has new meters that count from 0, so reset the previous totals.
+    // A restarted consensus core has new meters that count from 0, so reset the previous totals.
     if (this.#meters !== meters) this.#reads = this.#writes = [];
     const reads = totals(meters.reads);
     const writes = totals(meters.writes);
