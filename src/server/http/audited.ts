@@ -16,8 +16,8 @@ export async function audited(
     await act();
     node.audit({ operation, target, outcome: 'applied' });
   } catch (error) {
-    // An error that is no QuorateError comes from the connection. The outcome is then unknown, because the client may
-    // have received part of the response.
+    // Any error other than a QuorateError comes from the connection. The outcome is then unknown, because the client
+    // may have received part of the response.
     const { code, outcome } = QuorateError.is(error)
       ? error
       : ({ code: 'ABORTED', outcome: 'unknown' } as const);

@@ -2,7 +2,7 @@
  * Sends large bodies of HTTP responses with backpressure. A page of values can be six times as large in JSON as in
  * memory, and thousands of pages may be requested at once. So a body is encoded in pieces, each after the previous
  * piece was flushed. Each turn of the event loop encodes one piece, round-robin among the callers. Other requests and
- * heartbeats are handled in between. The pieces of large request bodies take the same turns.
+ * heartbeats are handled in between. Large request bodies are read piece by piece in the same round-robin queue.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
@@ -27,7 +27,10 @@ interface Sending {
 export class HttpBodies {
   readonly memory: ClientMemory;
   readonly #endOfTurn: HostClock['endOfTurn'];
-  /** The next piece of work for each request whose data has arrived, and each response whose data was flushed. */
+  /**
+   * The round-robin queue of body pieces that can be processed now. A request is queued when more of its body has
+   * arrived, and a response when its previous piece was flushed.
+   */
   readonly #ready: CallerTurns<IncomingMessage | ServerResponse, () => void>;
   #isScheduled = false;
 

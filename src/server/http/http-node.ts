@@ -21,7 +21,7 @@ export interface HttpNode {
   readonly bodies: HttpBodies;
   /**
    * Throws PERMISSION_DENIED if the caller lacks the right `need`. `operation` names the request in the audit trail.
-   * Requests for keys need no such call: the loop checks them like WebSocket requests.
+   * Routes that read or write keys need not call this, because the node's event loop checks their rights.
    */
   require(need: Need, operation: string): void;
   /** Adds an administrative action of the caller to the audit trail. */
@@ -32,8 +32,8 @@ export interface HttpNode {
   /** Returns the node's metrics in the Prometheus text format. */
   metrics(): string;
   /**
-   * Sends a request through the node's loop, like a request of a WebSocket client. The loop answers by the request's
-   * deadline. The request is abandoned if `response` closes first.
+   * Sends a request through the node's event loop, like a request of a WebSocket client. The loop answers by the
+   * request's deadline. The request is abandoned if `response` closes first.
    */
   submit(
     message: Extract<ClientMessage, { type: 'read' | 'write' }>,

@@ -76,8 +76,8 @@ export async function serveKey(
 }
 
 /**
- * Refuses conditional and partial requests. Ignoring their headers would write without the condition, or replace a
- * value by a part of it (`curl -C`).
+ * Refuses requests with `If-Match`, `If-None-Match` or `Content-Range`, which are not supported. Ignoring these headers
+ * would make a conditional write unconditional, or overwrite a value with a fragment (`curl -C`).
  */
 function refuseHeaders({ headers }: IncomingMessage): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined) {

@@ -25,7 +25,8 @@ export async function readBody(
       const piece = Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
       bytes += piece.length;
       if (bytes > bytesMax) break;
-      // Hundreds of large bodies may have arrived at once, and copying all of them would cause an election.
+      // Yield to other work before copying more of a large body. Copying hundreds of bodies at once would block
+      // heartbeats long enough to cause an election.
       if (bytes > FIRST_BYTES) await bodies.turnOf(request, caller);
       if (bytes > body.length) body = grown(body, Math.max(bytes, 2 * body.length));
       piece.copy(body, bytes - piece.length);

@@ -53,15 +53,15 @@ interface OpenRequest {
 }
 
 /**
- * The errors with which open requests fail when the core stops. `behind` means that the node is about to restart its
- * core from a snapshot that it has received.
+ * The errors with which open requests fail when the consensus core stops. `behind` means that the node is about to
+ * restart its core from a snapshot that it has received.
  */
 const INTERRUPTIONS = {
   stopping: { code: 'SHUTTING_DOWN', message: 'the node is stopping' },
   behind: { code: 'NO_QUORUM', message: 'the node was far behind and is installing a snapshot; try again' },
 } as const;
 
-/** Treats each HTTP request as a client of the loop with one message and one answer. */
+/** Passes HTTP requests to the node's event loop. Each request is a connection with one message and one answer. */
 export class HttpRequests
   implements Omit<HttpNode, 'caller' | 'require' | 'audit' | 'submit' | 'takeSnapshot'>
 {
@@ -250,7 +250,8 @@ export class HttpRequests
     if (message.type === 'written' || message.type === 'answer' || message.type === 'failed') {
       this.#open.delete(connection);
       open.answer.resolve(message);
-      // This method runs within a turn of the loop, so the event is deferred until that turn is over.
+      // Defer the `clientClosed` event until the current event-loop turn is over, because this method runs inside that
+      // turn.
       queueMicrotask(() => this.#owner.core()?.post({ type: 'clientClosed', connection }));
     }
     return true;
@@ -270,7 +271,10 @@ export class HttpRequests
 
 const RECORD_TIMEOUT_MS = 10_000;
 
-/** When this read is answered, the node has applied everything that was acknowledged before it was sent. */
+/**
+ * An empty linearizable read. Once it is answered, the node has applied every write that was acknowledged before the
+ * read was sent.
+ */
 const BARRIER = {
   type: 'read',
   id: 1,

@@ -85,17 +85,23 @@ interface Order {
   readonly operation: string;
   readonly method: 'GET' | 'POST';
   readonly need: Need;
-  /** Returns the target for the audit trail, or null if the request changes nothing or is recorded by the loop. */
+  /**
+   * Returns the target to name in the audit record. Returns null if the route writes no record, because the request
+   * changes nothing or because the node's event loop audits it.
+   */
   readonly target: (url: HttpTarget) => string | null;
   readonly serve: (response: ServerResponse, url: HttpTarget, node: HttpNode) => void | Promise<void>;
 }
 
-/** Paths that show the state of the node, and not only whether it is ready. */
+/** The paths that require the right `observe`, because they reveal more than whether the node is ready. */
 const OBSERVING: ReadonlySet<string> = new Set(['/metrics', '/v1/status', '/v1/events']);
 
 const ALL: Need = { right: 'all' };
 
-/** The administrative routes, which affect the whole cluster or cause much work. They require `ORDER_HEADER`. */
+/**
+ * The administrative routes, which affect the whole cluster or cause much work. They require `ORDER_HEADER` as a
+ * protection against cross-site request forgery.
+ */
 const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
   [
     '/v1/compact',
@@ -261,8 +267,8 @@ export function notReady(status: Readiness, maxLagMs: number | null): string | n
     return `the leader was last heard ${status.leaderHeardMsAgo} ms ago`;
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
-  // An empty digest means that the state machine is in the middle of an operation on many keys. This lag has its own
-  // message, because it ends by itself and normally affects all nodes at once.
+  // An empty state digest means that the state machine is in the middle of an operation on many keys. Report that lag
+  // with a separate message, because it resolves by itself and normally affects all nodes at once.
   return status.digest === ''
     ? `${lag} entries wait until an operation on many keys is done`
     : `${lag} entries behind`;

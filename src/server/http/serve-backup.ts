@@ -1,7 +1,7 @@
 /**
- * `GET /v1/snapshot`: sends the state of one moment, with every write that was acknowledged before the request. The
- * node first writes the snapshot to its disk, in steps between other work, and then sends it as fast as the client
- * reads.
+ * `GET /v1/snapshot`: sends a point-in-time snapshot that contains every write that was acknowledged before the
+ * request. The node first writes the snapshot to its disk, in steps between other work, and then sends it as fast as
+ * the client reads.
  */
 import type { ServerResponse } from 'node:http';
 import { Readable, Transform } from 'node:stream';
@@ -13,8 +13,8 @@ import { backupLength, backupPieces } from '../backups/backup-file.ts';
 import type { HttpNode } from './http-node.ts';
 
 /**
- * Writing a large state takes a while. Until then the node sends an interim response at this interval (102 Processing,
- * RFC 2518).
+ * While the node writes the snapshot, it sends an interim response (102 Processing, RFC 2518) at this interval, to show
+ * the client that the request is still in progress.
  */
 const SIGN_OF_LIFE_MS = 1_000;
 
