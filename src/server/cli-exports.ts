@@ -1,6 +1,7 @@
 /**
- * The parts of `wire` that the command line needs: errors, addresses and defaults. `cli` may not import `wire` itself.
- * This file loads neither the SDK nor the node, so that usage errors are printed quickly.
+ * Re-exports the parts of the `wire` folder that the command line needs: errors, addresses and defaults. The `cli`
+ * folder may not import `wire` directly. This file loads neither the SDK nor the node, so that usage errors are printed
+ * quickly.
  */
 export { DEFAULT_CLIENT_PORT, DEFAULT_TIMEOUT_MS, TLS_FILES } from '../wire/defaults.ts';
 export { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';

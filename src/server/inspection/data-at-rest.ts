@@ -1,4 +1,7 @@
-/** Examines the data directory of a stopped node: its identity, and what would happen at a start. Changes nothing. */
+/**
+ * Examines the data directory of a stopped node, without modifying it: reads the node's identity, and checks whether
+ * the node could start.
+ */
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -41,8 +44,9 @@ function noDataDirectory(folder: string): QuorateError {
 }
 
 /**
- * Like `enterDirectory`, but if the node has set its old data aside and has not rejoined its cluster
- * (storage/directory/replacement.ts), opens that old data, which may be the last copy.
+ * Like `enterDirectory`, but opens the node's previous data if the node has moved that data aside as unusable and has
+ * not rejoined its cluster yet (storage/directory/replacement.ts). The previous data may be the last copy in the
+ * cluster.
  */
 export async function enterLastData(folder: string): Promise<PlaceAtRest> {
   const place = await enterDirectory(folder);

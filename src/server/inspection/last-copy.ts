@@ -1,7 +1,8 @@
 /**
- * Reads the snapshot and the whole log of a stopped node, for the case that no other node has data any more. Both are
- * checked as at a start, except that damage to the log's database is ignored if no entry was lost. This also works for
- * a log that a start has refused and set aside, where the node itself would wait for its peers forever.
+ * Reads the snapshot and the whole log of a stopped node, for recovery when no other node has data any more. The checks
+ * are those of a normal start, except that damage to the log's database is ignored if no entry was lost. So this can
+ * also read a log that the node has rejected at startup and moved aside. The node itself would wait forever for its
+ * peers to replace that log.
  */
 import type { StateMachine } from '../../kv/index.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -34,8 +35,8 @@ export interface LastCopy {
    */
   readonly committedIndex: LogIndex;
   /**
-   * Describes damage that was ignored because it lost no entries, as far as the watermark file and the log's state
-   * record show. The watermark may be a few batches behind the log.
+   * Describes damage that was ignored because no entry appears to be lost. The evidence is the log's state record and
+   * the watermark file, which counts the durable writes to the log. That count may lag by a few writes.
    */
   readonly passedOver: readonly string[];
 }
@@ -105,8 +106,9 @@ async function readCopy(
 }
 
 /**
- * Recreates a lost watermark file from the log's state record, in memory only, and returns true if it did. The
- * watermark only confirms that the log is complete, so the last copy of a log is still usable without it.
+ * Recreates a lost watermark file (the count of durable writes to the log) from the log's state record, in memory only.
+ * Returns true if it did. The file serves only to detect a truncated log, so the last copy of a log is usable without
+ * it.
  */
 async function replaceLostWatermark({ files }: PlaceAtRest, engine: KeyValueEngine): Promise<boolean> {
   const file = await files.read(WATERMARK_FILE);

@@ -1,6 +1,6 @@
 /**
- * State machine options for commands that run without a node. As in a node, all keys stay in memory, and values beyond
- * a budget go to a temporary file.
+ * State machine options for offline commands, which read the data of a stopped node. As in a running node, all keys
+ * stay in memory, and values that exceed a memory budget are written to a temporary file.
  */
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants } from 'node:fs';
@@ -34,8 +34,9 @@ function memoryWith(folder: string): StateMemory {
 const IN_MEMORY: StateOptions = { sessionLimits: undefined, newMemory: () => ALL_IN_MEMORY };
 
 /**
- * Runs `work`, which must write its result to `folder` and close its state machine. If the disk fills up, possibly
- * because of the temporary file for values, `work` runs again with all values in memory.
+ * Runs `work` with state machine options that spill values to a temporary file in `folder`. If the disk fills up, runs
+ * `work` again with all values in memory, because the temporary file may have been the cause. `work` must write its
+ * result to `folder` and close its state machine.
  */
 export async function besideOffline<T>(
   folder: string,

@@ -20,7 +20,7 @@ export interface Replayed {
   readonly machine: StateMachine;
   /** The last index of the snapshot; 0 if there was none. */
   readonly snapshotIndex: number;
-  /** The last entry that the node knew to be committed. Only other nodes know whether later ones are. */
+  /** The last index that the node knew to be committed. Later entries may be committed too, without its knowledge. */
   readonly committedIndex: number;
   readonly lastIndex: number;
   /** Describes each damaged part that was skipped or that ended the replay early. */
@@ -59,8 +59,8 @@ export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Repla
 }
 
 /**
- * Returns true if the log has an entry of another term at the snapshot's last index. The log's entries from there on
- * were never committed.
+ * Returns true if the log conflicts with the snapshot: the log's entry at the snapshot's last index has a different
+ * term. That entry and all later ones were never committed.
  */
 async function standsInPlaceOf({ index, term }: Position, log: KeyValueEngine): Promise<boolean> {
   for await (const piece of walkLog(log, index, index)) {

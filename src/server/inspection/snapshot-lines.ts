@@ -20,7 +20,7 @@ export async function* readSnapshotLines(place: PlaceAtRest): AsyncGenerator<Sna
     const record = await place.files.read(manifestFile(id));
     const manifest = record === null ? null : decodeManifest(record, SNAPSHOT_CHUNK_BYTES);
     if (manifest !== null) yield { id, manifest, damage: await damageOf(place, manifest) };
-    // Without a manifest the snapshot is unfinished, and the next start deletes or continues it.
+    // A missing manifest is not damage: the snapshot is unfinished, and the next start deletes or resumes it.
     else yield { id, manifest, damage: record === null ? [] : [`${manifestFile(id)} fails its checks`] };
   }
 }

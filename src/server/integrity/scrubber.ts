@@ -5,9 +5,9 @@
  *   a chunk of a snapshot is damaged   the snapshot is removed and a new one made
  *   a block of the log is damaged      a new snapshot replaces the log up to there (Snapshots.replaceLog)
  *
- * If the damaged entry is not applied yet, no snapshot can replace it, and the next pass, which follows soon, finds it
- * again. If the node restarts before the log is replaced, it finds the log incomplete and replaces all of its data
- * (core-lifecycle.ts).
+ * A snapshot cannot replace a damaged entry that is not applied yet. The next pass, which starts early after any
+ * damage, finds that entry again. If the node restarts before the log is replaced, the node finds the log incomplete
+ * and rejoins the cluster with an empty data directory (core-lifecycle.ts).
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { CheckPlace, LogStore, SnapshotManifest, SnapshotStore } from '../../storage/index.ts';

@@ -1,10 +1,11 @@
 /**
- * Compares the states of the nodes. Equal logs produce equal states, so a different state is wrong, whether memory, a
- * disk or a bug caused it. Every node sends the digest of its state to the others at the same entries: after the first
- * entry of each second of cluster time. Each node judges only itself:
+ * Compares the state machines of the nodes. Equal logs produce equal states, so a difference means that faulty memory,
+ * a faulty disk or a bug has corrupted a state. All nodes exchange digests (hashes) of their states at the same log
+ * entries: the first entry in each second of cluster time. Each node decides only whether its own state is wrong:
  *
- *   at 812@7     n1 51ab…    n2 51ab…    n3 90c1…     n3 sees that a majority of all voters has a different state
- *   at 812@7     n1 51ab…    n2 90c1…    n3 is down   no majority, so nobody knows which is right; an operator is told
+ *   index@term   digests
+ *   812@7        n1 51ab…   n2 51ab…   n3 90c1…     n3 sees that a majority of all voters has a different state
+ *   812@7        n1 51ab…   n2 90c1…   n3 is down   no majority: the right state is unknown, and an error is logged
  */
 import { STATE_DIGEST_FORMAT } from '../../kv/index.ts';
 import type { LogIndex, MemberId, Position } from '../../raft/contract/types.ts';
@@ -13,7 +14,10 @@ import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
 /** The number of digests kept for each voter, about one a second. A node that lags further is not compared. */
 const KEPT = 32;
-/** How long this node waits for the peers' digests of an entry, counted in its own later digests (one a second). */
+/**
+ * How long this node waits for the peers' state digests of an entry. The unit is the number of further digests that
+ * this node computes meanwhile, about one a second.
+ */
 const WAITED_FOR = 5;
 
 type Told = Pick<Extract<PeerMessage, { type: 'stateDigest' }>, 'at' | 'digest'>;
@@ -71,7 +75,7 @@ export class StateComparison {
     this.#wrong.delete(peer);
   }
 
-  /** Forgets this node's own digests. Called when a new core starts with a newly loaded state. */
+  /** Forgets this node's own state digests. Called when the node has loaded a new state, as from a snapshot. */
   begun(): void {
     this.#told.delete(this.#options.self);
   }
@@ -131,8 +135,8 @@ export class StateComparison {
   }
 
   /**
-   * Groups the voters by their state at this entry. The same index in another term is a different history, even if the
-   * states are equal.
+   * Groups the voters by their state digest at `index`. Voters whose entries at `index` have different terms are put
+   * into different groups even if their digests are equal, because their logs have diverged.
    */
   #statesAt(index: LogIndex): readonly (readonly MemberId[])[] {
     const states = new Map<string, MemberId[]>();

@@ -1,14 +1,14 @@
 /**
- * What a node does when its state turns out to be wrong (state-comparison.ts). It stops serving at once, and gets a new
- * state from a node of the majority:
+ * Repairs a node whose state machine differs from the majority's (state-comparison.ts). The node stops serving at once,
+ * and fetches the state from a node of the majority:
  *
- *   1  disconnect clients, and hand over leadership
- *   2  mark the state as wrong in the data directory, so that a restarted node continues here
- *   3  fetch a snapshot from one of the right nodes
- *   4  start a new core with it, then delete the old snapshots and the mark
+ *   1  disconnect clients, and transfer leadership
+ *   2  mark the state as wrong in the data directory, so that the repair resumes after a restart
+ *   3  fetch a snapshot from a node of the majority
+ *   4  restart Raft and the state machine from that snapshot, then delete the old snapshots and the mark
  *
- * The node's log and votes are sound, because the state is created from the log and never the reverse. So the node
- * continues to vote and to acknowledge entries, and the cluster keeps its majority however many states are wrong.
+ * The node's log and votes remain valid, because the state is derived from the log and never the reverse. So the node
+ * continues to vote and to acknowledge entries, and the cluster keeps its quorum during the repair.
  */
 import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
@@ -52,7 +52,9 @@ type GuardedCore = Pick<RunningCore, 'machine' | 'distrust' | 'refetch'>;
 export interface ComparisonStatus {
   /** The last index at which a majority, including this node, had the same state; 0 until there is one. */
   readonly agreedIndex: LogIndex;
-  /** Describes states that differ without a majority (CORRUPT); otherwise null. */
+  /**
+   * Describes a mismatch of state digests in which no state has a majority (logged as CORRUPT); null if there is none.
+   */
   readonly undecided: string | null;
 }
 
@@ -84,8 +86,8 @@ export class StateGuard {
   }
 
   /**
-   * True if the nodes' states differ and this node's may be the wrong one. It is then not sent to peers, because a
-   * wrong state could spread to a majority.
+   * True if the nodes' states differ and no majority has confirmed this node's state. The node then does not send its
+   * current state to peers, because a wrong state could spread to a majority.
    */
   get isInDoubt(): boolean {
     return this.#comparison.isInDoubt;
@@ -97,7 +99,8 @@ export class StateGuard {
   }
 
   /**
-   * Starts guarding a new core. `distrusted` is null, or the reason why its state was marked as wrong before a restart.
+   * Starts guarding the state of a newly started `NodeCore`. If the state was marked as wrong before a restart,
+   * `distrusted` is the reason and the repair resumes. Otherwise `distrusted` is null.
    */
   opened(core: GuardedCore, distrusted: string | null): void {
     this.#comparison.begun();
@@ -107,7 +110,10 @@ export class StateGuard {
     if (distrusted !== null) this.#begin(core, distrusted, others);
   }
 
-  /** Called when the core has stopped. Ends the quarantine, because the next core loads a new state. */
+  /**
+   * Called when the `NodeCore` has stopped. Clears the mark of a wrong state in memory, because the next core loads a
+   * new state.
+   */
   closed(): void {
     this.halt();
     this.#quarantine = null;

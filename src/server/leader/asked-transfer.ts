@@ -18,8 +18,8 @@ import type { TransferRequest } from '../contract/loop-io.ts';
  */
 const BEHIND_MAX = 1_000;
 /**
- * The `ref` of leadership transfers whose result is ignored (`handOver`). stopping.ts and space/space-keeper.ts use
- * other numbers.
+ * The request id (`ref`) of the leadership transfers that `handOver` starts. Their results are ignored. The id must
+ * differ from those in node/stopping.ts and space/space-keeper.ts.
  */
 const HAND_OVER_REF: Ref = 2;
 const FIRST_REF: Ref = 3;
@@ -103,7 +103,7 @@ export class AskedTransfer {
     const name = nameOf(id);
     if (!linkUp || this.#view.linkTo(id) === null)
       return `${name} is not reachable from ${nameOf(this.#view.self)}`;
-    // `patience` extends the timeout while packets are being lost or machines are busy.
+    // `patience` is a factor from 1 to 3 that extends the timeout while packets are being lost or machines are busy.
     if (now - contactAt >= this.#silentMsMax * this.#raft.patience(now))
       return `${name} has not answered for ${now - contactAt} ms`;
     if (state === 'snapshot') return `${name} is far behind and is fetching a snapshot`;

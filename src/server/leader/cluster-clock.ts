@@ -3,19 +3,22 @@ import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import { peekClusterTime } from '../../wire/log/envelope.ts';
 
 /**
- * Cluster time: a millisecond counter that the leader writes into log entries (stamps). A new leader continues from the
- * highest stamp in its log, by its own monotonic clock. The time of day plays no part.
+ * Cluster time is a millisecond counter that the leader writes into log entries as a timestamp. A new leader continues
+ * from the highest timestamp in its log, and advances it by its own monotonic clock. The time of day is not used.
  *
- *   log of the old leader   … 5,000  5,120 |            stamps
- *   new leader at now = 77             (anchor: 5,120 at 77)
- *   its entry at now = 90                    5,133
+ *   timestamps of the old leader           … 5,000  5,120
+ *   a new leader is elected at now = 77             5,120   (the anchor)
+ *   it appends an entry at now = 90                 5,133
  *
- * Cluster time must never run faster than real time, or a lease would end early. So the stamps of truncated entries are
- * ignored: a deposed leader may have written them after its successor had continued from an earlier stamp. Time in
- * which the leader could not commit is not counted either (lost-time.ts).
+ * Cluster time must never run faster than real time, or a lease would expire early. So the timestamps of truncated
+ * entries are ignored: a deposed leader may have written them after its successor had continued from an earlier
+ * timestamp. Time in which the leader could not commit is not counted either (lost-time.ts).
  */
 export class ClusterClock {
-  /** The highest cluster time in the log at startup, and the last index that may hold it; null once that is applied. */
+  /**
+   * The highest cluster time in the log at startup (`stamp`), and the last index of that log (`through`). Becomes null
+   * once the log is applied up to `through`.
+   */
   #stored: { readonly stamp: Millis; readonly through: LogIndex } | null;
   /** The cluster time (`stamp`) of each entry that is not applied yet, in log order. */
   #tail: { readonly index: LogIndex; readonly stamp: Millis }[] = [];

@@ -1,13 +1,13 @@
 /**
- * Ends leases and sessions. The leader regularly checks which deadlines have passed, in the cluster time of its next
- * entry, and proposes their end in its own term. Each kind has at most one entry in progress, of limited size. So if
- * 20,000 leases end together, other writes are still served in between.
+ * Expires leases and sessions. The leader regularly compares their deadlines with the current cluster time, and
+ * proposes an entry that expires those that are due. At most one entry for leases and one for sessions is in progress,
+ * and each has a size limit. So other writes are still served while 20,000 leases expire together.
  *
  *   check ─► nothing due, or the check was late: check again in 50 ms
  *         └► propose an entry ─► it is in the log ─► it is applied: check again at once
  *
- * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry has no
- * effect outside the term that proposed it, so the entries in progress are forgotten when leadership ends.
+ * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
+ * effect only in the term in which it was proposed, so the leader forgets its pending expiries when it steps down.
  */
 import type { Operation } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -17,10 +17,10 @@ import type { LeaderView } from '../contract/leader-view.ts';
 
 export const LOOK_EVERY_MS = 50;
 /**
- * The most leases, and the most keys, that expire in one entry. The limit is high because each entry costs a commit,
- * which is slow on a busy disk: 20,000 leases with one key each need five entries. Such an entry is applied over
- * several turns (applier.ts). A write that arrives meanwhile waits for one such entry at most (write-batches.ts). A
- * lease always expires as a whole, however many keys it has.
+ * The most leases, and the most keys, that expire in one log entry. A single lease always expires as a whole, however
+ * many keys it has. The limit is high because each entry costs a commit, which is slow on a busy disk. With this limit,
+ * 20,000 leases with one key each need five entries. A client's write waits for at most one of these entries
+ * (writes/write-batches.ts).
  */
 const LEASES_AT_ONCE = 8_192;
 const SESSIONS_AT_ONCE = 256;
@@ -81,7 +81,8 @@ export class DeadlineKeeper {
   }
 
   /**
-   * Proposes the expiry of leases and sessions that are due. Called once a turn, before proposals go to the Raft core.
+   * Proposes the expiry of leases and sessions that are due. Called once per event-loop turn, before proposals go to
+   * the Raft core.
    */
   turn(now: Millis): void {
     const term = this.#view.isLeader ? this.#view.term : null;
@@ -93,8 +94,8 @@ export class DeadlineKeeper {
     if (term === null) return;
     const { appliedIndex, isUnfinished } = this.#machine;
     if (isUnfinished) {
-      // Postpone the check while a long entry is applied over several turns. It must not count as late, because the
-      // sockets are read between those turns.
+      // Postpone the expiry check while a long entry is being applied. Moving the due time keeps the check from
+      // counting as late: the node still reads lease renewals from its sockets meanwhile.
       this.#lookAt = Math.max(this.#lookAt, now);
       return;
     }

@@ -1,10 +1,10 @@
 /**
- * The records of failovers: each time that the cluster lost its leader and elected one again. The new leader writes
- * one record, named after the time at which the old one was last heard:
+ * Stores a record of each failover, in which the cluster lost its leader and elected a new one. The new leader writes
+ * the record. Its key contains the time of the last message from the old leader:
  *
  *   ~failover/2026-12-22T10:36:46.123Z    {"from":"n1","fromTerm":7,"to":"n2","term":8,"noticedMs":610, …}
  *
- * A transfer of leadership is no failover.
+ * A leadership transfer does not count as a failover.
  */
 import type { TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -23,7 +23,7 @@ export const FAILOVERS_KEPT = 100;
 const TIMEOUT_MS = 10_000;
 
 export interface FailoverFacts extends Pick<LeaderLoss, 'from' | 'fromTerm' | 'to' | 'term'> {
-  /** When the new leader noticed the failure. Like the other times, in ms since it last heard from the old leader. */
+  /** Milliseconds from the last message of the old leader until the new leader noticed the failure. */
   readonly noticedMs: Millis;
   readonly electedMs: Millis;
   /** Milliseconds from the last message of the old leader until the new leader could answer requests. */
@@ -48,8 +48,8 @@ export class FailoverRecords {
   }
 
   /**
-   * Writes the record of the failover that this node has just won, without retrying. The write starts from a timer,
-   * because this is called inside a turn of the loop.
+   * Records the failover after this node has won the election. A failed write is not retried. The write is deferred
+   * with a timer, because this method is called from within the node's event loop.
    */
   elected(loss: LeaderLoss, heardAt: Millis): void {
     const { clock, wallNow, log } = this.#node;

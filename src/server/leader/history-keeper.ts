@@ -1,8 +1,9 @@
 /**
- * Limits the history of changes. After a `compact` operation each node frees the deleted history in small pieces. The
- * leader proposes the next `compact`. Both are small tasks between other work, and no request waits for them.
+ * Limits the history, the past revisions that are kept for reads and watches. The leader proposes `compact` operations,
+ * which raise the oldest readable revision. Each node then frees the older history in small pieces, so that no request
+ * waits for it.
  *
- *   `compact` was applied        ─►  free a piece in each turn, until nothing is left below the new floor
+ *   `compact` was applied        ─►  free a piece in each event-loop turn, until all compacted history is freed
  *   every ten seconds, if leader ─►  if history exceeds its limits, propose a `compact`, which is a normal write
  */
 import type { ChangePlace } from '../../kv/records/changes.ts';
@@ -14,19 +15,23 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 
 /**
- * The most compacted history events that one turn frees. Each takes about 0.1 µs, so together about one request's time.
+ * The most events of compacted history that are freed in one event-loop turn. Freeing one event takes about 0.1 µs, so
+ * the total is about the cost of one request.
  */
 export const EVENTS_PER_TURN = 1_000;
 /**
- * The interval between turns while compacted history is being freed. This frees a million events a second, more than a
- * cluster can create.
+ * The interval between event-loop turns while compacted history is being freed. This frees a million events a second,
+ * more than a cluster can create.
  */
 const PIECE_EVERY_MS = 1;
-/** How often the leader checks whether to compact. The state machine records its revision at the same interval. */
+/**
+ * How often the leader checks whether to compact the history. It matches the interval at which the state machine
+ * records which revision was current (kv/history/revision-times.ts).
+ */
 const DECIDE_EVERY_MS = 10_000;
 /**
- * How long history is kept while no majority has enough space. It is short, because deleted keys take up space until
- * their history is compacted.
+ * How long history is kept while the cluster refuses writes for lack of space. The time is short, because deleted keys
+ * take up space until their history is compacted.
  */
 const KEPT_WHEN_FULL_MS = 30_000;
 
@@ -64,8 +69,9 @@ export class HistoryKeeper {
   }
 
   /**
-   * Frees some compacted history, and proposes a `compact` if one is due. Changes from `told` on are kept, because
-   * watches still need them. Called once a turn, before proposals go to the Raft core.
+   * Frees some compacted history, and proposes a `compact` if one is due. Changes from the position `told` on are kept,
+   * because they have not been sent to watches yet. Called once per event-loop turn, before proposals go to the Raft
+   * core.
    */
   turn(now: Millis, told: ChangePlace): void {
     const freed = this.#machine.cleanUp(EVENTS_PER_TURN, told);

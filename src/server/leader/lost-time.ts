@@ -1,9 +1,10 @@
 /**
- * Stops cluster time while the leader cannot commit anything, so that leases do not end then:
+ * Pauses cluster time while the leader cannot commit. Clients cannot renew their leases then, so leases must not
+ * expire. There are two cases:
  *
- *   its process did not run       the loop is called much later than planned
- *   it has not heard a majority   for more than an election timeout, which a leader may tolerate if the network
- *                                 loses packets (raft/state/silences.ts)
+ * - The leader's process was paused: its event loop runs much later than planned.
+ * - The leader has not heard from a majority for more than an election timeout. It may stay leader that long if the
+ *   network loses packets (raft/state/silences.ts).
  */
 import type { Raft } from '../../raft/raft.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -21,8 +22,8 @@ export class LostTime {
   readonly #clock: ClusterClock;
   readonly #electionTimeoutMaxMs: Millis;
   /**
-   * The latest time at which the loop should run again: as the last turn requested, or at once if an event has arrived
-   * since.
+   * When the event loop is expected to run next: the wake-up time that it last requested, or the arrival time of the
+   * latest event since then. Lateness is measured from this time.
    */
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   /** Delays before this time have already been subtracted from cluster time. */
@@ -51,8 +52,8 @@ export class LostTime {
   }
 
   /**
-   * Subtracts from cluster time the period in which the quorum has been silent beyond an election timeout. Called once
-   * a turn, before any entry gets its cluster time.
+   * Pauses cluster time while the leader has not heard from a quorum for more than an election timeout. Called once per
+   * event-loop turn, before any new entry gets its timestamp.
    */
   turn(now: Millis): void {
     const since = this.#settledAt;
@@ -63,7 +64,9 @@ export class LostTime {
     if (countsUntil < now) this.#clock.lost(now - Math.max(since, countsUntil));
   }
 
-  /** Records when the loop wants to run next, and returns that time. Called at the end of a turn. */
+  /**
+   * Records when the event loop wants to run next, and returns that time. Called at the end of each event-loop turn.
+   */
   wantedAt(wakeAt: Millis): Millis {
     this.#wakeAt = wakeAt;
     return wakeAt;

@@ -1,10 +1,9 @@
 /**
  * The leader promotes or removes learners automatically:
  *
- *   the learner has caught up                  it becomes a voter, and replaces the voter with the same name if there
- *                                              is one. If it were promoted earlier, commits might have to wait until
- *                                              it has caught up (Raft dissertation, section 4.2.1)
- *   the voter with the same name is back       if its data is sound, the learner is removed
+ * - A learner that has caught up becomes a voter. If it were promoted earlier, commits might have to wait for it (Raft
+ *   dissertation, section 4.2.1). If a voter has the same node name, the learner replaces that voter.
+ * - A learner is removed if the voter that it was meant to replace is connected again.
  */
 import type { Explain } from '../../raft/contract/explain.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
@@ -41,7 +40,7 @@ export class Promotions {
     this.#lookAt = this.#hasLearners ? now + LOOK_EVERY_MS : Number.POSITIVE_INFINITY;
   }
 
-  /** Proposes the promotion or removal of a learner if one is due. Called once a turn. */
+  /** Proposes the promotion or removal of a learner if one is due. Called once per event-loop turn. */
   turn(now: Millis): void {
     if (!this.#hasLearners || !this.#view.isLeader || now < this.#lookAt) return;
     this.#lookAt = now + LOOK_EVERY_MS;

@@ -16,7 +16,10 @@ export type AnsweredRequest =
   | { readonly kind: 'read' | 'write'; readonly ms: Millis }
   | { readonly code: ErrorCode };
 
-/** The counters and histograms of one consensus core. They restart at 0 when a received snapshot replaces the core. */
+/**
+ * The counters and histograms of one `NodeCore`. They restart at 0 when the node installs a snapshot from a peer,
+ * because that creates a new `NodeCore`.
+ */
 export class Meters {
   readonly writes = new Histogram();
   readonly reads = new Histogram();
@@ -44,7 +47,7 @@ export class Meters {
     return this.#leaderChanges;
   }
 
-  /** The number of failed requests by error code, including conditions that did not hold. */
+  /** The number of failed requests by error code. Conditional writes whose condition was false count as failed. */
   get refusals(): ReadonlyMap<ErrorCode, number> {
     return this.#refusals;
   }

@@ -8,9 +8,15 @@ import type { Restored } from '../snapshots/restore.ts';
 export interface CoreEffects
   extends Omit<LoopPorts, 'persist' | 'fetch' | 'lacks' | 'applied' | 'members' | 'explain' | 'audit'> {
   members(change: MembersInForce): void;
-  /** Sends the queued messages. Called at the end of every turn, and after messages that are queued between turns. */
+  /**
+   * Sends the queued messages. Called at the end of every event-loop turn, and after a message is queued outside a
+   * turn.
+   */
   flush(): void;
-  /** Called when a snapshot from a peer is durable and newer than this core's state. The core must then be replaced. */
+  /**
+   * Called when a snapshot from a peer is durable and newer than this node's state. The node must then replace its
+   * `NodeCore` with one that starts from the snapshot.
+   */
   installed(restored: Restored): void;
   /** Returns the free disk space at the last check, or null if it is unknown. */
   freeBytes(): number | null;
@@ -25,7 +31,7 @@ export interface CoreEffects
 
 /** The log, the snapshots and the restored state with which a core starts, read from the data directory. */
 export interface CoreStores {
-  /** This node's member id: its name and the incarnation of its data directory. */
+  /** This node's member id: its name plus the random id of its data directory (the incarnation). */
   readonly self: MemberId;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;

@@ -1,6 +1,7 @@
 /**
- * Runs the consensus core of a node whose cluster is known. A core cannot replace its own state. So when a snapshot
- * arrives from a peer, the core is stopped, and a new core opens the data directory as after a restart:
+ * Starts and replaces the `NodeCore` (Raft, state machine and event loop) of a node that has joined its cluster. A core
+ * cannot replace its own state. So when a snapshot arrives from a peer, the core is stopped, and a new core opens the
+ * data directory as after a restart:
  *
  *   open log and newest snapshot ──► run the core ──► a snapshot was received ──► stop, close the log ──► open …
  *
@@ -36,8 +37,8 @@ export interface CoreLifecycleEffects
    */
   lost(why: QuorateError): void;
   /**
-   * Called when the core stops serving. Its open requests will never be answered and an orderly stop will never finish,
-   * so the node must disconnect all clients.
+   * Called when the `NodeCore` stops serving. The node must disconnect all clients, because their open requests will
+   * never be answered. A graceful shutdown in progress must stop waiting for the core.
    */
   interrupted(): void;
 }
@@ -94,7 +95,10 @@ export class CoreLifecycle {
     });
   }
 
-  /** The core that serves requests. null at startup, between two cores, and while the state is known to be wrong. */
+  /**
+   * The `NodeCore` that serves requests. null at startup, while the core is being replaced, and while this node's state
+   * is known to differ from the majority's.
+   */
   get core(): NodeCore | null {
     return this.#guard.isQuarantined ? null : this.#core;
   }
@@ -165,7 +169,7 @@ export class CoreLifecycle {
     this.#effects.flush();
   }
 
-  /** Drops the reference to the halted core, and tells the write counts and the state guard that it is gone. */
+  /** Drops the reference to the halted core, and notifies `#writeCounts` and `#guard` that the core has closed. */
   #letGo(): void {
     this.#core = null;
     this.#writeCounts.closed();
@@ -213,14 +217,14 @@ export class CoreLifecycle {
     if (this.#closed) return fetched?.machine.close();
     const { snapshots } = this.#directory;
     const warn = (message: string): void => this.#log.warn({}, message);
-    // Use the fetched state only if its snapshot is completely on disk. Otherwise the node restores its previous state,
-    // and still lacks entries.
+    // Use the state fetched from a peer only if its snapshot is completely on disk. Otherwise restore the previous
+    // state; the node is then still behind the leader.
     const isThere = fetched !== null && snapshots.manifests.some(({ last }) => isSame(last, fetched.last));
     const restored = isThere
       ? fetched
       : await restoreState(snapshots, log.baseIndex, stateOptions(this.#settings, this.#host), warn);
     if (!isThere) fetched?.machine.close();
-    // Snapshots that end before the log begins are of no use, so their space is freed now.
+    // Delete the files of snapshots that are no longer listed. They end before the log begins, so they are useless.
     else this.#begin(() => snapshots.keepOnly(new Set(snapshots.manifests.map(({ id }) => id))));
     if (this.#closed) return restored.machine.close();
     const core = new NodeCore({

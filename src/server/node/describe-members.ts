@@ -2,7 +2,10 @@ import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { incarnationOf, nameOf } from '../../wire/names/member-id.ts';
 
-/** Describes a membership for a log message. Members are named with the start of their incarnation, as in `n3#5f0c`. */
+/**
+ * Describes a membership for a log message. Each member is shown as its name plus the first digits of its data
+ * directory's random id (the incarnation), as in `n3#5f0c`.
+ */
 export function describeMembers({ membership, index, isCommitted }: MembersInForce): string {
   const { voters, outgoing, learners } = membership;
   const parts = [`voters ${namesOf(voters)}`];

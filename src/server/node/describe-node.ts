@@ -21,7 +21,7 @@ import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-stat
 import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';
 
-/** The objects from which the status is made. `life` is null while the node has not joined. */
+/** The objects from which the node's status is built. `life` is null until the node has joined its cluster. */
 export interface StatusSources {
   readonly settings: NodeSettings;
   readonly phase: NodeStatus['phase'];
@@ -202,8 +202,8 @@ function memberStatus(
 }
 
 /**
- * Whether the node has a vote, knows a leader, and has applied everything that was committed. Then an operator may
- * restart the next node.
+ * Whether the node is ready: it is a voter, knows a leader, and has applied everything that was committed. In a rolling
+ * restart, the operator may then restart the next node.
  */
 export function serves(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): boolean {
   const status = core?.raft.status();

@@ -1,4 +1,7 @@
-/** What a client of etcd may do beyond keys, with the same rights and audit trail as over HTTP. */
+/**
+ * The administrative operations of the etcd API: member changes, leadership transfer and snapshots. They need the same
+ * rights, and write the same audit records, as the HTTP routes.
+ */
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { ClusterActions } from '../../etcd/index.ts';

@@ -1,4 +1,4 @@
-/** Serves etcd clients. Their API is loaded when the first one connects. */
+/** Serves etcd clients. The code for the etcd API is imported lazily, when the first etcd client connects. */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -12,7 +12,7 @@ import type { NodeStatus } from '../status/node-status.ts';
 import { actionsOf } from './etcd-actions.ts';
 
 export interface EtcdOwner {
-  /** Accepts a client connection within the process. */
+  /** Accepts an in-process connection, over which the etcd adapter talks to this node as a normal client. */
   readonly accept: ListenerHandlers['onClient'];
   readonly askedBy: (caller: ClientCaller, address: string) => HttpNode;
   readonly logIn: NodeHost['logIn'];
@@ -20,19 +20,19 @@ export interface EtcdOwner {
   readonly clock: HostClock;
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
-  /** Returns true while several callers use the node. */
+  /** Returns true while clients with different identities (callers) use the node. */
   readonly isShared: () => boolean;
   status(): NodeStatus;
 }
 
-/** Clients have this long to take their last answers. */
+/** How long `close` waits for open etcd calls to finish before it destroys their connections. */
 const CLOSE_BOUND_MS = 1_000;
 
 export class EtcdPort implements EtcdNode {
   readonly #owner: EtcdOwner;
   #adapter: Promise<EtcdAdapter> | null = null;
   #isClosed = false;
-  /** Known once the node is in its cluster, and then always the same. */
+  /** The cached etcd ids of the cluster and of this member; null until the node has joined its cluster. */
   #identity: ReturnType<EtcdNode['identity']> | null = null;
 
   constructor(owner: EtcdOwner) {
@@ -40,7 +40,7 @@ export class EtcdPort implements EtcdNode {
   }
 
   async serve(socket: Socket, senderOf: SenderOfCall): Promise<void> {
-    // There is no other listener until the adapter has the connection.
+    // Handle socket errors while the adapter is loading. An 'error' event without a listener would crash the process.
     socket.on('error', () => socket.destroy());
     const { EtcdError, GRPC } = await import('../../etcd/index.ts');
     const adapter = await this.#opened();
@@ -52,7 +52,7 @@ export class EtcdPort implements EtcdNode {
     });
   }
 
-  /** Answers a request to the JSON gateway. */
+  /** Answers an HTTP request to etcd's JSON gateway. */
   async answer(
     request: IncomingMessage,
     response: ServerResponse,
@@ -128,7 +128,7 @@ export class EtcdPort implements EtcdNode {
     };
   }
 
-  /** Clients continue with other nodes, and get the answers to what they have asked. */
+  /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still answered. */
   async sayGoodbye(): Promise<void> {
     (await this.#adapter)?.sayGoodbye();
   }
@@ -153,7 +153,7 @@ function memberNumber(clusterId: string | null, name: string): bigint {
   return numberOf(`${clusterId} ${name}`);
 }
 
-/** etcd numbers its clusters and members. Different names have different numbers, except with a chance of 2^-64. */
+/** Hashes a name to a 64-bit number, because etcd identifies clusters and members by number. */
 function numberOf(name: string): bigint {
   return createHash('sha256').update(name).digest().readBigUInt64BE();
 }

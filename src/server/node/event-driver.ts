@@ -1,7 +1,7 @@
 /**
- * Runs a node's loop. Events that arrive together share one turn, and a timer wakes the loop at the time that it
- * requests. Nearly every turn postpones that time. So the timer is not reset after each turn; if it fires too early, it
- * is set again.
+ * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the time at
+ * which the loop must run again. A timer wakes the loop at that time. Nearly every call postpones the time, so the
+ * timer is not reset after each call. If the timer fires too early, it is set again.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
@@ -17,7 +17,7 @@ export interface DriverEffects {
   readonly stages: StageClock;
   /** Reports that the wake-up timer fired `lateMs` later than planned. */
   woken(lateMs: Millis, now: Millis): void;
-  /** Sends the queued messages. Called at the end of every turn. */
+  /** Sends the queued messages. Called at the end of every event-loop turn. */
   flush(): void;
   /** Called when the loop has thrown an error. The loop does not run again. */
   fatal(error: unknown): void;
@@ -28,7 +28,10 @@ export class EventDriver {
   readonly #clock: HostClock;
   readonly #effects: DriverEffects;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
-  /** When the timer fires; infinite if it is not set. It may fire before `wakeAt`, the time that the loop requested. */
+  /**
+   * When the wake-up timer fires; infinite if it is not set. This may be earlier than `#wakeAt`, which the loop
+   * requested.
+   */
   #alarmAt: Millis = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel = () => {};
   #cancelTurn: Cancel | null = null;

@@ -21,8 +21,8 @@ export async function bindBoth(
   access: Access | null = null,
   clock: Clock = systemClock,
 ): Promise<BoundListeners> {
-  // The settings were checked for unprotected ports when they were resolved, but an embedding program may have changed
-  // them since.
+  // Check again that no port is exposed without protection. A program that embeds the node may have changed the
+  // settings since they were validated.
   if (access === null) refuseOpenPorts(settings);
   const callers = new Callers(access, settings.trustedProxies ?? []);
   const client = await listen({
@@ -123,8 +123,8 @@ function peerPort(settings: NodeSettings): Omit<ListenerOptions, 'onConnection'>
 }
 
 /**
- * Returns the names that a `Host` header may contain. The host names of the peers are safe to include: they belong to
- * nodes of this cluster, so no foreign web page is served under them.
+ * Returns the names that a `Host` header may contain. The peers' host names are safe to allow: they belong to nodes of
+ * this cluster, so an attacker's web page cannot be served under them.
  */
 function allowedHosts(settings: NodeSettings): readonly string[] {
   return [...settings.allowedHosts, ...settings.peers.map(({ address }) => address.host)];

@@ -13,7 +13,7 @@ import { bindBoth } from './listeners.ts';
 
 /**
  * The real clock and timers. `endOfTurn` uses `setImmediate`, which Node.js runs after it has polled for I/O. So all
- * events of one iteration of the event loop share one turn.
+ * events of one iteration of the Node.js event loop are handled in one call of `NodeLoop.turn`.
  */
 const machineClock: HostClock = {
   now: () => Math.floor(performance.now()),

@@ -1,5 +1,5 @@
 /**
- * The consensus part of a running node, from the moment its cluster is known. It connects log, Raft core, state machine
+ * The consensus part of a running node, created once it has joined a cluster. It connects log, Raft core, state machine
  * and loop, and turns results of disk operations into events.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
@@ -161,8 +161,8 @@ export class NodeCore implements RunningCore {
   }
 
   /**
-   * Asks the peer `from` for a snapshot that contains the entry `least`, and gives up leadership if this node leads.
-   * Called repeatedly while this node's state is wrong.
+   * Asks the peer `from` for a snapshot that includes the log index `least`, and gives up leadership if this node
+   * leads. Called repeatedly while this node's state differs from the majority's.
    */
   refetch(from: MemberId, least: LogIndex): void {
     this.#snapshots.refetch(from, least);
@@ -218,8 +218,8 @@ export class NodeCore implements RunningCore {
         explain: this.#explain,
         drawName,
         roomFor: (freesBytes) => snapshotRoom(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
-        // Uses the higher threshold, at which a disk stops counting as short of space. With the lower one the node
-        // could keep files that it does not need while it still reports a shortage to the cluster.
+        // `true` selects the higher of the two free-space thresholds, at which a shortage ends. With the lower
+        // threshold, the node could keep unneeded files while it still reports a shortage to the cluster.
         isShort: () => isShort(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
         durableTerm: () => this.raft.status().durableTerm,
         isInDoubt: () => this.#effects.isInDoubt(),

@@ -4,9 +4,9 @@
  *   loop.step(event, now)    accepts one event
  *   loop.turn(now)           drains the Raft core, then writes, sends, applies and answers; returns when to run again
  *
- * A turn handles any number of events, so proposals, messages and syncs are batched. The loop uses no promise, timer,
- * clock or socket. It requests slow work, such as a disk write, through `LoopPorts`, and the result arrives as an
- * event.
+ * One call of `turn` (an event-loop turn) handles all events since the last call, so proposals, messages and syncs are
+ * batched. The loop uses no promise, timer, clock or socket. It requests slow work, such as a disk write, through
+ * `LoopPorts`, and the result arrives as an event.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { Leadership, MembersInForce, Output, Settled } from '../../raft/contract/io.ts';
@@ -35,7 +35,7 @@ import { SpaceKeeper } from '../space/space-keeper.ts';
 import { Stopping } from './stopping.ts';
 import { WritePath } from '../writes/write-path.ts';
 
-/** The most times that one turn drains the Raft core. The limit keeps a turn from delaying other work. */
+/** The most times that one call of `turn` drains the Raft core. The limit keeps `turn` from delaying other work. */
 const ROUNDS_MAX = 8;
 
 interface NodeLoopParts {
@@ -159,7 +159,7 @@ export class NodeLoop {
     return this.#view;
   }
 
-  /** The last entry that the state machine has begun or applied. */
+  /** The position of the entry that the state machine is applying, or has applied last. */
   get applied(): Position {
     return this.#applier.applied;
   }
@@ -186,7 +186,7 @@ export class NodeLoop {
     return this.#writes.unanswered + this.#reads.unanswered;
   }
 
-  /** Accepts one event. Nothing is sent before the next turn. */
+  /** Accepts one event. Messages that result from it are not sent before the next call of `turn`. */
   step(event: LoopEvent, now: Millis): void {
     this.#lostTime.called(now);
     switch (event.type) {
@@ -237,7 +237,10 @@ export class NodeLoop {
     this.#clients.halted();
   }
 
-  /** Does everything that can be done now. Returns the latest time for the next call. */
+  /**
+   * Runs one event-loop turn: persists, sends, applies and answers whatever is ready. Returns the time by which it must
+   * be called again.
+   */
   turn(now: Millis): Millis {
     this.#lostTime.called(now);
     this.#raft.step({ type: 'wake' }, now);
@@ -271,7 +274,7 @@ export class NodeLoop {
     return this.#lostTime.wantedAt(Math.max(now, this.#nextTurn(coreWakeAt, now)));
   }
 
-  /** True if a client or a watch must be told that there is no leader. */
+  /** True if there are open requests or watches, which must be failed if the cluster has no leader for too long. */
   get #isRelyingOnLeader(): boolean {
     return this.#clients.openRequests + this.#clients.watches.count > 0;
   }
@@ -325,8 +328,8 @@ export class NodeLoop {
     if (this.#view.isLeader && (!led || leadership.term !== term)) this.#clock.leadershipBegan(now);
     this.#reads.reask();
     this.#writes.routeWaiting();
-    // Tell clients of the change, unless there was no leader before and there is still none. With thousands of clients,
-    // repeating that message would delay the election.
+    // Notify clients of the leadership change. Skip the message if there was no leader before and there is still none:
+    // sending it to thousands of clients would delay the election.
     if (leader !== null || this.#view.leader !== null) this.#clients.publishTopology();
   }
 

@@ -1,10 +1,10 @@
 /**
- * One node in this process: opens its ports, finds its cluster, runs its loop and serves its clients.
+ * One node in this process: opens its ports, finds its cluster, runs its event loop and serves its clients.
  *
- *   starting ── genesis record durable, log open ──► serving ── stop() ──► stopping ──► stopped
+ *   starting ── cluster's founding record durable, log open ──► serving ── stop() ──► stopping ──► stopped
  *
- * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. It fails
- * if another process uses its name, if a disk operation fails, or if an invariant is broken.
+ * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. The node
+ * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
@@ -277,8 +277,8 @@ export class RunningNode {
   }
 
   /**
-   * Disconnects all clients, because the core that had their open requests no longer serves. If an orderly stop was
-   * waiting for that core, it goes on to close the node.
+   * Disconnects all clients, because the `NodeCore` that held their open requests has stopped serving. If `stop` is
+   * waiting for that core, it stops waiting and closes the node.
    */
   #interrupted(): void {
     if (this.#phase === 'stopping') this.#stopped.resolve();

@@ -69,16 +69,16 @@ export function receivePeerMessages(
       case 'snapshot':
       case 'partWanted':
       case 'part':
-        // These messages are handled by the connections, the founding of the cluster, the members, the snapshots and
-        // the comparison of states.
+        // The event loop ignores these messages. Other components handle them: peer connections, cluster founding,
+        // membership, snapshots and state comparison.
         break;
     }
   }
 }
 
 /**
- * Refuses forwarded writes while no core runs. Without an answer the sender would wait forever, and the unanswered
- * writes would use up its forwarding window.
+ * Refuses writes that a peer has forwarded while this node's Raft core is not running. Without an answer the peer would
+ * wait forever, and the writes would keep counting against its limit of unanswered bytes.
  */
 export function turnAwayForwarded(
   messages: readonly PeerMessage[],

@@ -16,11 +16,14 @@ export interface StartOptions {
 }
 
 /**
- * Starts a node, and resolves when it listens. `ready` tells when it serves. Rejects with ADDRESS_IN_USE, DATA_LOCKED,
- * DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or CORRUPT. Rejects with CONFIG_INVALID if the peers
- * differ from the founders of the cluster, or if a certificate, the access rules or the file of the audit trail cannot
- * be used. After a rejection nothing is left open. If the disk has too little space, the node first waits for it, and
- * `failed` reports any later error.
+ * Starts a node, and resolves once it listens on its ports. The node's `ready` promise resolves once it serves.
+ *
+ * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or
+ * CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's founding members, or if a
+ * certificate, the access rules or the audit file cannot be used. After a rejection nothing is left open.
+ *
+ * If the disk has too little free space, this function resolves and the node waits for space. Errors in the rest of the
+ * start are then reported through the node's `failed` promise.
  */
 export async function startNode(settings: NodeSettings, options: StartOptions): Promise<RunningNode> {
   const { log } = options;

@@ -13,7 +13,7 @@ import type { LoopPorts } from '../contract/loop-io.ts';
 const GRACE_MS = 3_000;
 /**
  * How long the node keeps running after it has transferred leadership. Followers that do not know the new leader yet
- * still forward writes to it, and need a refusal so that they can retry safely.
+ * still forward writes to this node. They need an explicit refusal to retry those writes safely.
  */
 const LINGER_MS = 100;
 /**
@@ -25,8 +25,8 @@ const HAND_OVER_EVERY_MS = 100;
 type Phase = 'running' | 'handing-over' | 'draining' | 'stopped';
 
 /**
- * The `ref` of the leadership transfers that a stop requests. space/space-keeper.ts and leader/asked-transfer.ts use
- * other numbers.
+ * The request id (`ref`) of the leadership transfers that a stopping node starts. It must differ from the ids in
+ * space/space-keeper.ts and leader/asked-transfer.ts.
  */
 const TRANSFER_REF = 0;
 
@@ -44,7 +44,7 @@ export class Stopping {
   readonly #ports: LoopPorts;
   #phase: Phase = 'running';
   #deadline: Millis = Number.POSITIVE_INFINITY;
-  /** The node does not end before this time, because other nodes may still send requests. */
+  /** The node keeps running until this time, because followers may still forward requests to their former leader. */
   #lingerUntil: Millis = 0;
   #handsOver = false;
   #handOverAt: Millis = 0;
@@ -76,7 +76,10 @@ export class Stopping {
     }
   }
 
-  /** Repeats the leadership transfer if this node leads while it waits for its clients to leave. Called once a turn. */
+  /**
+   * Repeats the leadership transfer if this node is the leader while it waits for its clients to disconnect. Called
+   * once per event-loop turn.
+   */
   turn(now: Millis): void {
     const leads = this.#phase === 'draining' && this.#view.isLeader;
     if (leads && !this.#handsOver && now >= this.#handOverAt) this.#handOver(now);

@@ -1,14 +1,15 @@
 /**
- * Limits the size of the answers to reads in each turn. A thousand reads of 1 MiB each are a gigabyte, and would block
- * the loop until all of it was read and sent. So each turn answers only a part of them.
+ * Limits the bytes of read answers in each event-loop turn. A thousand reads of 1 MiB each would block the loop until a
+ * gigabyte was read and sent. So each turn answers only some of the reads, and the others wait here.
  *
- *   a client that reads its answers     gets a limited amount in each turn, in rotation with the others
- *   a client that does not              its reads wait until it has read what was sent, or time out
- *   other clients of its caller         their reads wait while the caller uses too much memory (client-memory.ts)
+ * - A client that consumes its answers gets a limited amount in each turn, round-robin with other clients.
+ * - If a client does not consume its answers, its reads wait until it does, or until they time out.
+ * - If the unconsumed answers of one caller (client identity) use too much memory, the reads of all its connections
+ *   wait (clients/client-memory.ts).
  *
- * Reads that need no leader are answered as they arrive, between two turns, and are limited in the same way.
+ * Reads that need no leader are answered as they arrive, between two turns, and count towards the same limits.
  *
- * Only requests wait here. An answer is created from the state when there is room for it.
+ * Only requests are queued, never answers. An answer is computed from the state once the limits allow sending it.
  */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { AnswerMemory, ConnectionId } from '../contract/loop-io.ts';
@@ -18,7 +19,10 @@ import { TurnBytes } from './turn-bytes.ts';
 import type { WaitingList } from '../contract/waiting-list.ts';
 
 const MIB = 1024 * 1024;
-/** Answers below this size do not count towards the limits, because a client has at most 1 MiB of them in flight. */
+/**
+ * Answers below this size do not count towards the byte limits. A client's open requests are limited, so its small
+ * answers total at most 1 MiB.
+ */
 const COUNTED_BYTES = 1024;
 
 export class AnswerRoom {
@@ -39,7 +43,7 @@ export class AnswerRoom {
     this.#memory = memory;
   }
 
-  /** Whether a waiting read could be answered, so that the loop should run another turn. */
+  /** Whether a waiting read could be answered, so that the event loop should run again at once. */
   get isWanted(): boolean {
     return !this.#isHeldBack && this.#isWaitedFor;
   }
@@ -64,7 +68,9 @@ export class AnswerRoom {
     else line.push(request);
   }
 
-  /** Resets the byte limits for a new turn, and calls `answer` for the waiting reads that fit within them. */
+  /**
+   * Resets the byte limits for a new event-loop turn, and calls `answer` for the waiting reads that fit within them.
+   */
   turn(answer: (request: ReadRequest) => void): void {
     this.#turn.begin();
     if (!this.#isWaitedFor) return;
@@ -79,8 +85,9 @@ export class AnswerRoom {
   }
 
   /**
-   * Answers the reads of the first client in `lines`; a client with reads left over goes to the end of the queue.
-   * Returns false if no client can be served or the turn's byte limit is reached.
+   * Answers the reads of the first client in the wait queue `lines`. If some of its reads are left over, the client
+   * moves to the back of `#others`. Returns false if no client can be served or the byte limit of this event-loop turn
+   * is reached.
    */
   #serveFirst(lines: ReadLines, answer: (request: ReadRequest) => void): boolean {
     const first = this.#firstOf(lines);
@@ -101,7 +108,10 @@ export class AnswerRoom {
     this.#memory.willSend(bytes);
   }
 
-  /** Whether this client's reads must wait because its connection is slow or its caller has too many unread answers. */
+  /**
+   * Whether this client's reads must wait: its connection has backpressure, or unread answers to the same caller
+   * (client identity) use too much memory.
+   */
   waitsFor({ connection, caller }: Sender): boolean {
     return this.#slow.has(connection) || !this.#memory.hasRoomFor(caller);
   }

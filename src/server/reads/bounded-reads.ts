@@ -1,18 +1,20 @@
 /**
- * Answers reads with a maximum age from any node that can prove how old its state is.
+ * Answers bounded-staleness reads, which accept a state up to a maximum age. Any node answers them if it can prove how
+ * old its state is:
  *
- *   ask the leader ──────► it answers: index i ────► applied ≥ i ────► answer the read
- *   └─────────────────── age ──────────────────────────────────────────┘
+ *   ask the leader ──────► it answers: read index i ────► applied ≥ i ────► answer the read
+ *   └─────────────────── age ───────────────────────────────────────────────┘
  *
- * Index i covers every write that was acknowledged when the request to the leader was sent. So the age counts from
- * then, not from the arrival of the answer, which may have taken long. Such an answer is called a proof, and every
- * linearizable read on this node provides one too. Extra requests to the leader are sent only while bounded reads
- * arrive: when the last request is older than half of a read's maximum age, or a waiting read needs a newer proof.
+ * Index i covers every write that was acknowledged before the node asked the leader. So the age counts from the
+ * request, not from the leader's answer, which may have been delayed. This file calls that answer a proof.
+ *
+ * Every linearizable read on this node also provides a proof. The node asks for an extra proof only if a bounded read
+ * arrives and the last request is older than half of that read's maximum age, or if a waiting read needs a newer proof.
  */
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 
-/** If a turn comes this much later than planned, answers of the leader may wait unread in the socket. */
+/** If the event loop runs this much later than planned, the leader's answer may be waiting unread in the socket. */
 const LATE_MS: Millis = 10;
 
 export interface BoundedPorts {
@@ -44,7 +46,10 @@ export class BoundedReads {
   #waiting: Waiting[] = [];
   /** When the first of the waiting reads arrived; meaningless if there are none. */
   #waitingSince: Millis = 0;
-  /** True if refusals are postponed by one turn: this turn ran late, so the leader's answer may be waiting unread. */
+  /**
+   * True if refusing reads as too stale is postponed by one event-loop turn. This happens when the loop ran late,
+   * because the leader's answer may be waiting unread in the socket.
+   */
   #listens = false;
   /** When the last read index request was sent; -Infinity if it will never be answered. */
   #askedAt = Number.NEGATIVE_INFINITY;
@@ -72,7 +77,9 @@ export class BoundedReads {
     this.#waiting.push({ request, boundMs, until: Math.min(now + boundMs, request.deadline) });
   }
 
-  /** Call this whenever a request for the commit index is sent to the leader, for any read. */
+  /**
+   * Records that a read index was requested from the leader. Call this for every such request, for any kind of read.
+   */
   asked(now: Millis): void {
     this.#askedAt = now;
     this.#wantsProof = false;
@@ -98,7 +105,10 @@ export class BoundedReads {
     if (this.#waiting.length > 0) this.#wantsProof = true;
   }
 
-  /** Refuses reads that cannot be answered in time. A node that was delayed waits one more turn first. */
+  /**
+   * Refuses the reads that cannot be answered in time. If the event loop ran late, waits for one more call first,
+   * because the leader's answer may be waiting unread in the socket.
+   */
   turn(now: Millis): void {
     const { wakeAt } = this;
     if (now < wakeAt) return;

@@ -1,7 +1,7 @@
 /**
- * Reads that may take long: transactions, which compare any number of keys, and reads of earlier revisions. A long read
- * is spread over several turns. There is one at a time, and clients take turns. Meanwhile new entries are not applied,
- * so that the answer shows a single state. Linearizable reads that need these entries wait too.
+ * Runs reads that may take long: transactions, which compare any number of keys, and reads of earlier revisions. A long
+ * read is spread over several event-loop turns. Only one runs at a time, and clients are served round-robin. No entries
+ * are applied during a long read, so that it sees a single state. Linearizable reads that need those entries wait too.
  *
  *   reads      ▓▓▓▓ a ▓▓▓▓            ▓▓ b ▓▓
  *   entries    wait       ▓▓▓▓▓▓▓▓▓▓          ▓▓▓▓▓     a backlog is applied for as long as the last read took
@@ -23,10 +23,14 @@ const ENTRIES_BYTES_MAX = 16 * 1024 * 1024;
  */
 const HELD_MS_MAX: Millis = 4_000;
 /**
- * A read that finishes within this many steps is answered at once, without queueing. Most read-only transactions do.
+ * A read that finishes within this many steps of work (about 2 µs each) is answered at once, without queueing. Most
+ * read-only transactions are that short.
  */
 const FEW_STEPS = 64;
-/** The steps charged when a read is tried at once and does not finish. Its first step may have read a whole page. */
+/**
+ * The steps of work (about 2 µs each) charged for a read that was tried at once but did not finish. The charge is high
+ * because the first step may have read a whole page of keys.
+ */
 const VAIN_STEPS = 256;
 /** Converts the size of an answer into steps of work: encoding and sending this many bytes takes about 2 µs. */
 const BYTES_PER_STEP = 512;
@@ -52,13 +56,13 @@ export class LongReads {
   #begunAt: Millis = 0;
   /** Since when the current read has kept committed entries from being applied; null if no entries wait for it. */
   #holdsUpSince: Millis | null = null;
-  /** Until this time no long read begins while committed entries wait to be applied. */
+  /** Until this time, applying committed entries has priority over beginning the next long read. */
   #restsUntil: Millis = 0;
   #isOpen = false;
-  /** The steps that are left in this turn for short reads. */
+  /** The remaining work budget of this event-loop turn for reads that are tried at once, in steps of about 2 µs. */
   #aheadSteps: number;
 
-  /** `stepsPerTurn` is the work that long reads may do in one turn, in steps of about 2 µs. */
+  /** `stepsPerTurn` is the work that long reads may do in one event-loop turn, in steps of about 2 µs. */
   constructor(stepsPerTurn: number, weights?: CallerWeights) {
     this.#waiting = new ReadLines(weights);
     this.#stepsPerTurn = stepsPerTurn;
@@ -70,7 +74,7 @@ export class LongReads {
     return this.#current !== null;
   }
 
-  /** Whether a long read is running or queued, so that the loop should run another turn. */
+  /** Whether a long read is running or queued, so that the event loop should run again at once. */
   get isWanted(): boolean {
     return this.#current !== null || !this.#waiting.isEmpty;
   }
@@ -81,7 +85,8 @@ export class LongReads {
   }
 
   /**
-   * Begins a read, or lets it wait for its turn. Short reads are answered at once, even if a long one is in progress.
+   * Answers the read at once if it is short, even while a long read is in progress, and otherwise queues it. A read
+   * that is being resubmitted from the queue becomes the current long read instead.
    */
   take(read: LongRead): void {
     if (this.#isOpen) {
@@ -94,7 +99,8 @@ export class LongReads {
   }
 
   /**
-   * Advances long reads by one turn's budget. `ask` resubmits a queued read, which normally comes back through `take`.
+   * Runs long reads until the work budget of one event-loop turn is used up. To start a queued read, it calls `ask`,
+   * which normally passes the read to `take`.
    */
   turn(now: Millis, entries: EntriesWaiting, ask: (request: ReadRequest) => void): void {
     if (this.#current === null || !entries.isBehind) this.#holdsUpSince = null;

@@ -1,5 +1,6 @@
 /**
- * Waiting reads, in one queue for each connection. Callers are served round-robin, and so are a caller's connections.
+ * Queues waiting reads, with one queue for each connection. Callers (client identities) are served round-robin, and so
+ * are the connections of each caller.
  */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import { CallerTurns } from '../contract/caller-turns.ts';
@@ -20,7 +21,7 @@ export class ReadLines {
     return this.#turns.isEmpty;
   }
 
-  /** The connection whose turn is next. */
+  /** The connection to serve next; null if no reads wait. */
   get first(): Sender | null {
     return this.firstOf(() => true);
   }
@@ -35,7 +36,10 @@ export class ReadLines {
     return this.#turns.find(caller, connection);
   }
 
-  /** Removes and returns the queue of a connection. This uses up one of its caller's turns in the round-robin. */
+  /**
+   * Removes and returns the queue of a connection. In the round-robin, this counts as serving the connection's caller
+   * once.
+   */
   take({ caller, connection }: Sender): Line | undefined {
     return this.#turns.take(caller, connection);
   }

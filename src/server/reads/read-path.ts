@@ -3,12 +3,12 @@
  *
  *   admitted ─► a majority confirms the leader after the read began ─► read index ─► applied ≥ index: answered
  *
- * Every node serves them. A follower asks the leader for the index and answers from its own state. All reads of a turn
- * share one request to the leader. A follower has one such request open at a time. Reads that arrive meanwhile need the
- * next one, because the answer says nothing about reads that began after the request was sent.
+ * Every node serves linearizable reads. A follower asks the leader for a read index and answers from its own state. All
+ * reads of one event-loop turn share one request, and a follower has one request open at a time. Reads that arrive
+ * meanwhile wait for the next request, because a read index is valid only for reads that began before it was requested.
  *
- * `bounded` reads use the same requests as a proof of age (bounded-reads.ts). `local` reads are answered from the
- * current state.
+ * `bounded` reads use the same requests to prove how recent the state is (bounded-reads.ts). `local` reads are answered
+ * from the current state.
  */
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -133,7 +133,8 @@ export class ReadPath {
   }
 
   /**
-   * Whether the client itself is why the read waits: it does not read its answers, or it asked for a future revision.
+   * Whether the client is the cause of the read's delay: it does not consume its answers, or it has asked for a
+   * revision that this node has not reached.
    */
   isOwnFault(request: ReadRequest): boolean {
     return this.room.waitsFor(request) || request.minRevision > this.#machine.revision;
@@ -154,7 +155,7 @@ export class ReadPath {
     this.#state.turn(now);
   }
 
-  /** Continues long reads. Called at the end of a turn, after all other work. */
+  /** Continues long reads. Called at the end of each event-loop turn, after all other work. */
   turnLong(now: Millis, entries: EntriesWaiting): void {
     this.#state.turnLong(now, entries);
   }

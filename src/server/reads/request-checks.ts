@@ -32,7 +32,7 @@ export interface Refusal {
   readonly code: ErrorCode;
   readonly message: string;
   readonly details?: ErrorDetails;
-  /** With PERMISSION_DENIED: the right that the caller lacks; null if it has none at all. */
+  /** Set with PERMISSION_DENIED: the right that the caller lacks, or null if no access rule names the caller. */
   readonly missing?: Need | null;
 }
 
@@ -40,8 +40,8 @@ export interface Refusal {
 const RENEWED_MAX = 1_024;
 
 /**
- * The shortest prefix that may be fenced. A fence restricts every caller, and 256 one-byte prefixes would cover all
- * keys. The shortest namespace, such as `k/`, has two bytes.
+ * The minimum length of a fenced prefix, under which writes need a fencing token. A fence restricts all clients, and
+ * 256 one-byte prefixes would cover every key. Two bytes still allow the shortest namespace, such as `k/`.
  */
 const FENCED_BYTES_MIN = 2;
 
@@ -101,7 +101,8 @@ function checkOperation(operation: Operation): Refusal | null {
 function checkFencedPrefix(prefix: string): Refusal | null {
   if (prefix.length < FENCED_BYTES_MIN)
     return invalid(`a fenced prefix has at least ${FENCED_BYTES_MIN} bytes, since it binds every caller`);
-  // Prefixes that overlap the nodes' own records cannot be fenced, because nodes write them without a fencing token.
+  // Refuse to fence a prefix that overlaps the keys that the nodes write themselves. Those writes carry no fencing
+  // token, so the fence would block them.
   const records = NODE_RECORDS.find((each) => each.startsWith(prefix) || prefix.startsWith(each));
   return records === undefined ? null : invalid(`nodes keep records under ${records}; fence another prefix`);
 }

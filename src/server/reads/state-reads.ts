@@ -1,6 +1,6 @@
 /**
- * Reads that can be answered from the current state as soon as there is room for the answer: at once, or in steps if
- * this takes long (long-reads.ts).
+ * Answers reads from the current state machine, once the limits on answer bytes allow it (answer-room.ts). A short read
+ * is answered at once, and a long read is computed in steps (long-reads.ts).
  */
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -17,7 +17,10 @@ export type ReadMachine = Pick<StateMachine, 'revision' | 'appliedIndex' | 'isUn
 
 /** Computes and sends the answers to reads. `ageMs` is the maximum age of the state; -1 if it is unknown. */
 export interface ReadAnswers {
-  /** Returns the result, or for a long read an iterator that computes it in steps, from the state at the first step. */
+  /**
+   * Returns the result of the read. For a long read, returns an iterator that computes the result in steps; the result
+   * reflects the state at the first step.
+   */
   ask(request: ReadRequest, level: ReadLevel, ageMs: Millis): Steps<AnyQueryResult>;
   /** Sends the result to the client, and returns the size of the answer in bytes. */
   answer(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): number;
@@ -52,7 +55,7 @@ export class StateReads {
     this.#askAgain = askAgain;
   }
 
-  /** Whether a waiting read can make progress, so that the loop should run another turn. */
+  /** Whether a waiting read can make progress, so that the event loop should run again at once. */
   get isWanted(): boolean {
     return this.room.isWanted || this.#long.isWanted;
   }
@@ -73,8 +76,8 @@ export class StateReads {
   }
 
   /**
-   * Whether the read may be answered now. A queued long read is exempt from the turn's byte limit: it has its own
-   * budget.
+   * Whether the limits on answer bytes allow answering the read now. A long read that is started from its queue is
+   * exempt from the byte limit per event-loop turn, because long reads have their own work budget.
    */
   #hasRoom(request: ReadRequest): boolean {
     return this.#long.isOpen ? !this.room.waitsFor(request) : this.room.has(request);
@@ -85,7 +88,7 @@ export class StateReads {
     this.room.turn((request) => this.#askAgain(request, now));
   }
 
-  /** Continues long reads. Called at the end of a turn, after all other work. */
+  /** Continues long reads. Called at the end of each event-loop turn, after all other work. */
   turnLong(now: Millis, entries: EntriesWaiting): void {
     if (this.#machine.isUnfinished) return;
     this.#long.turn(now, entries, (request) => this.#askAgain(request, now));

@@ -1,16 +1,15 @@
 import type { ConnectionId } from '../contract/loop-io.ts';
 
 /**
- * The most bytes to send in one turn, to `all` connections together and to `each`. The last message may exceed them.
+ * The most bytes to send in one event-loop turn: to `all` connections together, and to `each` single connection. The
+ * last message may exceed a limit.
  */
 export interface TurnLimits {
   readonly all: number;
   readonly each: number;
 }
 
-/**
- * Limits what is sent in one turn of the loop, to all connections together and to each, so that all of them are served.
- */
+/** Limits the bytes sent in one event-loop turn, in total and per connection, so that every connection gets a share. */
 export class TurnBytes {
   readonly #limits: TurnLimits;
   #all = 0;
@@ -22,7 +21,7 @@ export class TurnBytes {
 
   begin(): void {
     this.#all = 0;
-    // A new map costs less than clearing one that V8 treats as long-lived.
+    // Replace the map instead of clearing it: clearing is slower once V8 has moved the map to its old generation.
     if (this.#each.size > 0) this.#each = new Map();
   }
 
@@ -31,12 +30,12 @@ export class TurnBytes {
     this.#each.set(connection, (this.#each.get(connection) ?? 0) + bytes);
   }
 
-  /** Whether this connection is still below the per-connection byte limit of this turn. Ignores the total limit. */
+  /** Whether this connection is below its own byte limit for this event-loop turn. Ignores the total limit. */
   allowsOf(connection: ConnectionId): boolean {
     return (this.#each.get(connection) ?? 0) < this.#limits.each;
   }
 
-  /** Whether both this connection and all connections together are still below their byte limits for this turn. */
+  /** Whether this connection, and all connections together, are below their byte limits for this event-loop turn. */
   allows(connection: ConnectionId): boolean {
     return this.#all < this.#limits.all && this.allowsOf(connection);
   }

@@ -9,7 +9,7 @@ import { StateRowWriter } from '../../wire/snapshots/state-writer.ts';
 
 /**
  * Encodes the rows of a state into chunks of `chunkBytes` bytes; the last may be shorter. A chunk is valid only until
- * the iterator is advanced. Yields null after each page, so that the caller can pause for other work.
+ * the iterator is advanced. Yields null after each page of rows, so that the caller can pause for other work.
  */
 export function* chunksOf(
   pages: Iterable<readonly StateRow[]>,
@@ -80,6 +80,9 @@ export class StateFromChunks {
 /** The options of each state machine of a node. */
 export interface StateOptions {
   readonly sessionLimits: SessionLimits | undefined;
-  /** Returns the memory for another state machine. Each has its own scratch file. */
+  /**
+   * Returns the value storage for a new state machine. Each state machine gets its own temporary file for values that
+   * do not fit into memory.
+   */
   newMemory(this: void): StateMemory;
 }

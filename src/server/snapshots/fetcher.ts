@@ -27,7 +27,8 @@ import type { Restored } from './restore.ts';
 import type { StateOptions } from './chunks.ts';
 
 /**
- * How long `isBehind` stays true after a call of `lacks`. While entries are missing, each heartbeat causes such a call.
+ * How long `isBehind` stays true after `lacks` was called. While this node lacks entries that the leader has compacted,
+ * each heartbeat causes a call of `lacks`.
  */
 const TOLD_MS = 1_000;
 /**
@@ -124,7 +125,7 @@ export class SnapshotFetcher {
     const now = clock.now();
     this.#toldAt = now;
     if (phase.type === 'opening' || phase.type === 'installing' || phase.type === 'halted') return;
-    // A fully received snapshot may be waiting for its term to become durable on this node, so check again.
+    // Retry the installation: a fully received snapshot has to wait until its term is durable on this node.
     if (phase.type === 'receiving') this.#advance(phase);
     // While this node's own disk is slow, requesting the snapshot again would not help.
     if (this.#phase !== phase || (phase.type === 'receiving' && phase.writing)) return;
@@ -160,8 +161,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Abandons the transfer and deletes partial snapshots once this node has applied their entries anyway, for example
-   * from the log of a new leader. Called between two turns of the loop.
+   * Abandons the transfer and deletes partial snapshots if this node has meanwhile applied all entries that they cover,
+   * for example from the log of a new leader. Called between event-loop turns.
    */
   turn(): void {
     const phase = this.#phase;

@@ -22,7 +22,7 @@ import type { StageClock } from '../metrics/stage-clock.ts';
 import { Backoff } from './backoff.ts';
 import { chunksOf } from './chunks.ts';
 
-/** The shortest pause between two chunks of 256 KiB, so that other work gets its turn. */
+/** The shortest pause between two chunks of 256 KiB, so that other work can run. */
 const REST_MS = 4;
 /**
  * The next snapshot is not due before the log has grown by this many times the size of the last snapshot. So snapshots
@@ -43,8 +43,8 @@ const RESTORE_MS_PER_BYTE = 0.000_025;
 const WORTHWHILE_BYTES = 1024 * 1024;
 const WORTHWHILE_SHARE = 1 / 4;
 /**
- * After a dry run that measures the size of a snapshot, the next dry run waits this many times the duration of the
- * last. Dry runs often find that no space can be freed.
+ * A dry run measures the size of a snapshot without writing it. The pause after a dry run is this many times its
+ * duration, because dry runs often find that no space can be freed.
  */
 const MEASURE_REST = 10;
 const NOTHING: LogSoFar = { bytes: 0, replayMs: 0 };
@@ -56,7 +56,7 @@ export interface MakerOptions {
   readonly machine: StateMachine;
   readonly clock: HostClock;
   readonly stages: StageClock;
-  /** Limits the speed of snapshots that nothing waits for. */
+  /** Limits the write rate of snapshots that are not urgent. */
   readonly makingPace: BackgroundPace;
   readonly clusterId: string;
   /** The commit index stored in the log at startup. No snapshot is made until the node has applied the log that far. */
@@ -65,7 +65,7 @@ export interface MakerOptions {
   readonly everyLogBytes: number;
   /** Returns eight random hex digits. */
   readonly drawName: () => string;
-  /** Returns how many bytes a snapshot may use if it lets the node delete `freesBytes`. */
+  /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
   readonly roomFor: (freesBytes: number) => number;
   /** Returns true while free disk space is low. */
   readonly isShort: () => boolean;
@@ -73,7 +73,8 @@ export interface MakerOptions {
   readonly durableTerm: () => Term;
   readonly noRoom: () => void;
   /**
-   * Returns true if a peer, a client or a log repair waits for a snapshot. It is then made however short the log is.
+   * Returns true if a peer, a client or a log repair waits for a snapshot. A snapshot is then made even if the log is
+   * short.
    */
   readonly isWaitedFor: (appliedIndex: LogIndex) => boolean;
   /** Returns true if a client waits for a backup. The backoff after a failed snapshot is then skipped. */
@@ -123,7 +124,7 @@ export class SnapshotMaker {
   readonly #options: MakerOptions;
   readonly #backoff: Backoff;
   #making: Making | null = null;
-  /** The totals of applied log as of the last turn. `#logBefore` has them as of the last complete snapshot. */
+  /** The current totals of the applied log. `#logBefore` holds the totals at the last complete snapshot. */
   #log: LogSoFar = NOTHING;
   #logBefore: LogSoFar = NOTHING;
   /** The expected size of the next snapshot: the size of the last one that was written, or measured in a dry run. */
@@ -145,7 +146,8 @@ export class SnapshotMaker {
   }
 
   /**
-   * Begins a snapshot, or a dry run that measures one, if due. Called between two turns, when no entry is half applied.
+   * Begins a snapshot, or a dry run that measures one, if due. Called between event-loop turns, when no entry is half
+   * applied.
    */
   turn(log: LogSoFar, applied: () => Applied): void {
     this.#log = log;
@@ -213,9 +215,9 @@ export class SnapshotMaker {
   }
 
   /**
-   * Whether a new snapshot would free space while the disk is low; 'perhaps' means that a dry run must measure it
-   * first. Deleted keys still occupy the log and the last snapshot, and on a full disk the log does not grow enough to
-   * trigger a snapshot. The state shrinks only after history was compacted.
+   * Whether a new snapshot would free space while disk space is low. 'perhaps' means that history was compacted, so the
+   * state may have shrunk and a dry run must measure it first. This check is needed because deleted keys still occupy
+   * the log and the last snapshot, and on a full disk the log does not grow enough to trigger a regular snapshot.
    */
   #makesRoom(): 'no' | 'perhaps' | 'yes' {
     const { machine, isShort, clock } = this.#options;
@@ -291,8 +293,8 @@ export class SnapshotMaker {
   }
 
   /**
-   * Returns the pause before the next chunk. The rate limit is skipped if a peer or a client waits for a snapshot, if
-   * the node has lost a snapshot and might be unable to restart, or if disk space is low.
+   * Returns the pause before the next chunk. The rate limit is skipped if the snapshot is urgent: a peer or a client
+   * waits for it, the node has lost a snapshot and might be unable to restart, or disk space is running low.
    */
   #restMs({ bytes }: Making): Millis {
     const { store, machine, makingPace, isWaitedFor, isShort } = this.#options;

@@ -1,6 +1,7 @@
 /**
- * Snapshots for clients, such as backups. Each must contain everything up to a given entry. A snapshot that is already
- * being made may lack it; then the next one serves all who wait. A snapshot is kept until its clients release it.
+ * Provides snapshots to clients, as for backups. Each request names a log entry that the snapshot must include. If the
+ * snapshot in progress ends before that entry, the request waits for the next snapshot. A snapshot stays on disk until
+ * all its clients have released it.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';

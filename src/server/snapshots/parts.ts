@@ -54,7 +54,8 @@ export class PartsUnderWay {
   }
 
   /**
-   * Adds a received part. Returns false and ignores it if it is not the next one expected, as after an earlier request.
+   * Adds a received part. Ignores it and returns false if it is not the next part expected, such as a late answer to an
+   * earlier attempt.
    */
   arrived(part: number, bytes: Uint8Array, now: Millis): boolean {
     const askedAt = part === this.#next ? this.#askedAt.shift() : undefined;

@@ -6,8 +6,8 @@
  *
  * The older snapshot is used if the newest turns out to be damaged at a start. The log after the older snapshot serves
  * followers that are behind. When disk space is low, the older snapshot and that part of the log are deleted. While two
- * nodes have different states, a snapshot from before the difference is kept as well. From it a third node can find out
- * which state is right.
+ * nodes have different states, the last snapshot from before the divergence is kept as well. A third node can replay
+ * the log from that snapshot, and so show which state is right.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { SnapshotManifest, SnapshotStore } from '../../storage/index.ts';
@@ -31,7 +31,7 @@ export interface RetentionOptions {
 export class Retention {
   readonly #options: RetentionOptions;
   #keepingNewest = false;
-  /** The id of the snapshot that was last verified so that all older snapshots could be deleted; null if none was. */
+  /** The id of the last snapshot that was verified before all older snapshots were deleted; null if there is none. */
   #onlyOne: string | null = null;
   #halted = false;
 

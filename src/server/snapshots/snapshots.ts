@@ -1,4 +1,4 @@
-/** All snapshots of a running node: it makes its own, sends them to others, and fetches one if it must. */
+/** Manages the snapshots of a running node: makes them, sends them to peers, and fetches one if the node is behind. */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { StateMachine } from '../../kv/index.ts';
 import type { Explain } from '../../raft/contract/explain.ts';
@@ -29,7 +29,7 @@ export interface SnapshotsOptions {
   readonly everyLogBytes: number;
   readonly state: StateOptions;
   readonly drawName: () => string;
-  /** Returns how many bytes a snapshot may use if it lets the node delete `freesBytes`. */
+  /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
   readonly roomFor: (freesBytes: number) => number;
   /** Returns true while disk space is low. The node then deletes the snapshots and the log that it can do without. */
   readonly isShort: () => boolean;
@@ -71,8 +71,8 @@ export class Snapshots {
   constructor(options: SnapshotsOptions, effects: SnapshotsEffects) {
     this.#options = options;
     this.#send = effects.send.bind(effects);
-    // While this node's state is in doubt, send only snapshots that a majority has confirmed. Otherwise a wrong state
-    // could spread to a majority.
+    // While the nodes' states differ and this node's may be the wrong one, send only snapshots that a majority has
+    // confirmed. Otherwise a wrong state could spread to a majority.
     const isTrusted = ({ last }: SnapshotManifest): boolean =>
       !options.isInDoubt() || last.index <= options.agreedIndex();
     this.#source = new SnapshotSource({ ...options, ...effects, isTrusted });
@@ -84,7 +84,7 @@ export class Snapshots {
       saved: () => this.#onDemand.inUse(),
     });
     const noRoom = (): void => this.#retention.foundNoRoom();
-    // A fetched snapshot may count on the space of this node's log and snapshots, because it replaces them.
+    // A fetched snapshot replaces this node's log and last snapshot, so their size counts as space that it frees.
     const roomBytes = (): number => options.roomFor(this.#maker.heldBytes);
     this.#newFetcher = (machine) =>
       new SnapshotFetcher({ ...options, ...effects, roomBytes, noRoom, machine });
@@ -153,7 +153,7 @@ export class Snapshots {
     this.halt();
     this.#halted = false;
     this.#isDistrusted = true;
-    // Pretend that nothing is applied, so that the fetcher accepts a snapshot that is not ahead of the wrong state.
+    // Report an applied index of 0, so that the fetcher also accepts a snapshot that is no newer than the wrong state.
     this.#fetcher = this.#newFetcher({ appliedIndex: 0 });
   }
 

@@ -1,6 +1,6 @@
 /**
- * Sends a snapshot of this node to a node that lacks compacted entries. The receiver requests each part, so it controls
- * the speed. Above a certain rate parts wait here, so that clients are not delayed. Parts are sent in the order of
+ * Sends a snapshot to a peer that lacks entries that this node has compacted. The receiver requests each part, so it
+ * controls the speed. The sender also limits the rate, so that clients are not delayed. Parts are sent in the order of
  * their requests.
  */
 import type { Explain } from '../../raft/contract/explain.ts';
@@ -92,7 +92,8 @@ export class SnapshotSource {
     const manifests = trusted.filter(({ last }) => last.index >= least);
     const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => isOfSameEntry(each, id));
     const manifest = manifests.find(isBegun) ?? manifests[0] ?? null;
-    // Waiting for a new snapshot helps only if all existing ones are trusted; otherwise the new one would not be.
+    // Let the peer wait for a new snapshot only if all existing snapshots are trusted. If one may contain a wrong
+    // state, a newer snapshot may too.
     const mayCome = trusted.length === store.manifests.length;
     if (manifest === null && mayCome) {
       explain?.({ about: 'snapshots', peer }, `the peer waits for a snapshot that contains entry ${least}`);
@@ -113,8 +114,8 @@ export class SnapshotSource {
 
   partWanted(peer: MemberId, id: string, part: number): void {
     const asker = this.#askers.get(peer);
-    // Refuse a part of a snapshot that is not being sent to this peer, as after a restart of this node, or that is no
-    // longer trusted. The receiver then starts again.
+    // Refuse the part if this node has no record of the transfer, as after a restart, or if the snapshot may contain a
+    // wrong state. The receiver then starts again.
     if (asker?.manifest.id !== id || !this.#options.isTrusted(asker.manifest))
       return this.#options.send(peer, { type: 'part', id, part, bytes: null });
     if (asker.waiting.length === WAITING_MAX) return;

@@ -1,12 +1,12 @@
 /**
  * Checks the free disk space of a node once a second:
  *
- *   too little to start   the node waits, and continues by itself when there is enough
- *   short                 the node logs it and tells all other nodes (space-keeper.ts)
- *   nearly full           the node stops if the others are a majority without it, and waits for space when it is
- *                         started again. If they are no majority, writes that grow the store are refused
+ *   too little to start   the node waits, and starts as soon as there is enough
+ *   below the reserve     the node logs a warning and notifies all other nodes (space-keeper.ts)
+ *   nearly full           the node stops if the other nodes form a majority without it; after a restart it waits for
+ *                         space. If they do not form a majority, writes that grow the store are refused
  *
- * If the host cannot determine the free space at the first check, it is not asked again.
+ * If the first check cannot determine the free space, no further checks are made.
  */
 import type { Cancel } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -31,7 +31,7 @@ type WatchedMachine = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostC
 
 export interface WatchedNode {
   post(event: LoopEvent): void;
-  /** null while the node has not joined its cluster. */
+  /** Returns the cluster's view of space shortages; null until the node has joined its cluster. */
   keeper(): Pick<SpaceKeeper, 'refusal' | 'othersSuffice'> | null;
   fail(error: QuorateError): void;
 }

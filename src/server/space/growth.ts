@@ -2,7 +2,8 @@ import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 
 /**
  * Whether the operation may increase the amount of stored data: a put, an increment of a missing key, or a transaction
- * with one of them in any branch. Leases, sessions and fenced prefixes are small, and have their own limits.
+ * with one of them in any branch. Operations on leases, sessions and fenced prefixes do not count, because these are
+ * small and have their own limits.
  */
 export function grows(operation: Operation | TxnStep, isThere: (key: Bytes) => boolean): boolean {
   switch (operation.type) {

@@ -14,11 +14,15 @@ import type { LoopEvent } from '../contract/loop-io.ts';
 
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const LOOK_EVERY_MS = 250;
-/** The interval while the heap is close to the threshold and writes are still accepted. A small heap has little room above it. */
+/**
+ * The interval between heap checks while the heap is nearly at the shortage threshold. It is very short, because writes
+ * could quickly use up the rest of a small heap.
+ */
 const LOOK_CLOSELY_MS = 25;
 /**
- * While memory is low, a full garbage collection is requested after this many checks, to notice memory freed by deleted
- * keys. The interval is long, because the other nodes are collecting too.
+ * While memory is low, a full garbage collection is requested after this many heap checks, to detect memory that
+ * deleted keys have freed. The interval is long, because collections slow a node down and the other nodes are
+ * collecting too.
  */
 const LOOKS_UNTIL_COLLECTED_AGAIN = 40;
 const LOOKS_PER_WORD = 4;

@@ -1,9 +1,11 @@
 /**
- * The limits for free disk space, as shares of the reserve (`diskReserveBytes`):
+ * The thresholds for free disk space, as fractions of the reserve (`diskReserveBytes`):
  *
- *   free   0 ─────── 1/8 ─────── 1/4 ─────── 1/2 ─────── 1 ─────── 5/4 ──────►
- *            stops                starts      snapshots   short     no longer short
- *            snapshots that free more than they use
+ *   5/4   a shortage ends at this level
+ *   1     below this level the node reports a shortage
+ *   1/2   a normal snapshot must leave this much free
+ *   1/4   a node needs this much to start
+ *   1/8   below this level the node stops, if the others form a majority without it
  *
  * The thresholds for entering and leaving a state differ (hysteresis), so that the state does not flip every second.
  */
@@ -27,9 +29,11 @@ export function startBytes(reserveBytes: number): number {
 
 /**
  * Returns the most bytes that a snapshot may use. `freesBytes` is what the node can delete once the snapshot exists,
- * and `leftBytes` is the free space, or null if unknown. Normally a snapshot must leave half of the reserve free. One
- * that frees more than it uses may go down to 1/8 of the reserve, or use half of the free space if that is more.
- * Otherwise a full disk would stay full after all keys were deleted.
+ * and `leftBytes` is the free space, or null if unknown.
+ *
+ * Normally a snapshot must leave half of the disk reserve free. A snapshot that frees more than it uses has a higher
+ * limit: all free space except 1/8 of the reserve, or half of the free space, whichever is more. Without this
+ * exception, a full disk would stay full after all keys were deleted.
  */
 export function snapshotRoom(freesBytes: number, leftBytes: number | null, reserveBytes: number): number {
   if (leftBytes === null) return Number.POSITIVE_INFINITY;
@@ -38,7 +42,8 @@ export function snapshotRoom(freesBytes: number, leftBytes: number | null, reser
 }
 
 /**
- * Whether so little space is free that the node should stop. The rest is left for other programs and the next start.
+ * Whether so little disk space is free that the node should stop. Stopping leaves the remaining space to other programs
+ * and to the node's next start.
  */
 export function isNearlyFull(leftBytes: number, reserveBytes: number): boolean {
   return leftBytes < reserveBytes * LEAVES_BELOW;

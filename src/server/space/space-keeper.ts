@@ -1,13 +1,13 @@
 /**
- * Tracks which nodes are short of disk space or memory. A node that is short tells all others at each check, and once
- * more when it no longer is. So a new leader knows it without asking.
+ * Tracks which nodes are short of disk space or memory. A node that is short notifies all other nodes repeatedly, and
+ * once more when the shortage ends. So a new leader knows of all shortages without asking.
  *
- *   no majority has enough               the leader refuses writes that grow the store, before they enter the log
- *   only the leader is short             it transfers leadership to the most up-to-date voter that has enough
+ *   no majority has enough space   the leader refuses writes that grow the store, before they enter the log
+ *   only the leader is short       the leader transfers leadership to the most up-to-date voter that has enough
  *
- * A disconnected voter counts with its last report at first, and after `GONE_AFTER_MS` as unable to store anything.
- * Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a delete could be
- * committed.
+ * A disconnected voter's last report stays valid for `GONE_AFTER_MS`. After that, the voter counts as unable to store
+ * anything. Otherwise writes could fill the disk of a node that the remaining majority needs, and then not even a
+ * delete could be committed.
  */
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Bytes } from '../../kv/contract/operation.ts';
@@ -23,7 +23,8 @@ import type { NodeLimits } from '../config/settings.ts';
 import { grows } from './growth.ts';
 
 /**
- * How often the leader's decision is reviewed while a node is short of space. Disks are checked at the same interval.
+ * How often the decision to refuse writes or transfer leadership is reviewed while a node is short of space. It matches
+ * the interval of the disk checks.
  */
 const JUDGE_EVERY_MS = 1_000;
 /**
@@ -37,7 +38,8 @@ export const GONE_AFTER_MS = 10_000;
  */
 export const HAND_OVER_EVERY_MS = 10_000;
 /**
- * The `ref` of the leadership transfers that this class requests. stopping.ts and asked-transfer.ts use other numbers.
+ * The request id (`ref`) of the leadership transfers that this class starts. It must differ from the ids in
+ * node/stopping.ts and leader/asked-transfer.ts.
  */
 const TRANSFER_REF = 1;
 
@@ -136,16 +138,17 @@ export class SpaceKeeper {
   }
 
   readonly #isThere = (key: Bytes): boolean => {
-    // During a long deletion, assume that the key exists and so allow the increment. Reading the state would wait for
-    // the whole deletion, which frees more than an increment needs.
+    // While a long write such as a range deletion is being applied, assume that the key exists, which allows the
+    // increment. A lookup would have to wait for the whole deletion, and the deletion frees more than an increment
+    // needs.
     if (this.#machine.isUnfinished) return true;
     const found = this.#machine.query({ type: 'get', keys: [key] }, this.#limits);
     return found.type === 'get' && found.records[0] !== null;
   };
 
   /**
-   * Decides whether to refuse writes that grow the store, and whether to transfer leadership. Called once a turn,
-   * before proposals go to the Raft core.
+   * Decides whether to refuse writes that grow the store, and whether to transfer leadership. Called once per
+   * event-loop turn, before proposals go to the Raft core.
    */
   turn(now: Millis): void {
     if (now < this.#judgeAt) return;

@@ -20,8 +20,8 @@ export interface NodeStatus {
    */
   readonly level: string | null;
   /**
-   * `starting`: the node is not a member yet, or starts again from a received snapshot. `recovering`: it has lost its
-   * data or its state. `stopping`: it transfers leadership.
+   * `starting`: the node has not joined its cluster yet, or is restarting from a received snapshot. `recovering`: the
+   * node is replacing lost data or a corrupted state. `stopping`: the node is shutting down gracefully.
    */
   readonly phase: 'starting' | 'recovering' | 'serving' | 'stopping';
   /** While starting or recovering: what the node waits for, and why. */
@@ -79,7 +79,7 @@ export interface NodeStatus {
   readonly refusesGrowth: boolean;
   /** How many bytes of stored values, including history, are in memory and on disk, and how often each is read. */
   readonly values: ValuesStatus;
-  /** How full the tables of sessions, leases and fences are; null while the node has no state machine. */
+  /** How full the tables of sessions, leases and fenced prefixes are; null while the node has no state machine. */
   readonly tables: TablesStatus | null;
   readonly openRequests: number;
   readonly connections: number;
@@ -116,14 +116,17 @@ export interface NodeStatus {
   /** The time since a client last fetched a backup from any node; null if none ever has. */
   readonly backupMsAgo: number | null;
   /**
-   * The time of day on the node's machine, and how much that clock was changed since the node was started; null if it
-   * is unknown.
+   * The time of day on the node's machine (`nowMs`), and how far that clock has been adjusted since the node started
+   * (`setByMs`); null if the time of day is unknown.
    */
   readonly wallClock: { readonly nowMs: number; readonly setByMs: number } | null;
 }
 
 export interface ValuesStatus extends ValueStatus {
-  /** The limit for `memoryBytes`, exceeded only while the disk is full. 0 means that all values stay in memory. */
+  /**
+   * The memory budget for stored values. `memoryBytes` exceeds it only while the disk is too full to take values. 0
+   * means that all values stay in memory.
+   */
   readonly budgetBytes: number;
 }
 
@@ -132,8 +135,8 @@ export interface TablesStatus {
   readonly leases: TableUse;
   readonly fences: TableUse;
   /**
-   * The last write that was refused because its fencing token was missing or stale: the prefix, and the caller that
-   * fenced it.
+   * The last write that was refused because its fencing token was missing or stale. `prefix` is the fenced key prefix,
+   * and `caller` is the client that set the fence.
    */
   readonly fencedOff: { readonly prefix: string; readonly caller: string; readonly msAgo: number } | null;
 }

@@ -1,9 +1,11 @@
 /**
- * Decides when an idle watch gets a progress message. Each watch is examined once in its interval, not at every event
- * or turn. So even a hundred thousand watches cost only what they are sent.
+ * Decides when an idle watch gets a progress message. Watches are grouped by due time, and each watch is examined only
+ * when its time comes, not at every event. So even a hundred thousand idle watches cost little.
  *
- *   due at       1,000      1,100      …      5,900
- *                a, b       c                 d        b got a change at 700, so at 1,000 it is moved to 5,700
+ *   due at (ms)   1,000   1,100   …   5,900
+ *   watches       a, b    c           d
+ *
+ * If b has an interval of 5,000 ms and got a change at 700, then at 1,000 it is only rescheduled, to 5,700.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Watch } from './watch.ts';
@@ -11,8 +13,8 @@ import type { Watch } from './watch.ts';
 /** The due times of progress messages are rounded up to a multiple of this. */
 const STEP_MS = 100;
 /**
- * The most watches that one turn checks for a due progress message. After a pause of the process a hundred thousand may
- * be due together, and checking them all would block the loop for 0.3 s.
+ * The most watches that one event-loop turn checks for a due progress message. After a pause of the process a hundred
+ * thousand may be due together, and checking them all would block the loop for 0.3 s.
  */
 const LOOKS_PER_TURN = 1_000;
 

@@ -8,10 +8,15 @@ import { COST_PER_CHANGE, FOLLOWERS_PER_PIECE, LOOKS_PER_PIECE } from './costs.t
 import { RangeIndex } from './range-index.ts';
 import type { Topic, Watch } from './watch.ts';
 
-/** The set of topics. A topic is a key range with options, shared by all watches that ask for the same. */
+/**
+ * The set of topics. A topic is a key range with watch options. Watches with equal ranges and options share a topic.
+ */
 export class Topics {
   readonly #byName = new Map<string, Topic>();
-  /** Finds topics by key. It holds only topics with up-to-date watches, so a change costs nothing for other topics. */
+  /**
+   * Finds the topics (watched ranges) that contain a key. Only topics with up-to-date watches are indexed, so a change
+   * costs nothing for the other topics.
+   */
   readonly #index = new RangeIndex<Topic>();
 
   /** Returns the topic for this range and these options, creating it if needed, and counts one more watch on it. */
@@ -68,7 +73,7 @@ export class Topics {
     }
   }
 
-  /** Yields the topics whose range contains the key `text` but not the smaller key `previous`. */
+  /** Yields the topics (watched ranges) that contain the key `text` but not the smaller key `previous`. */
   *#around(text: string, previous: string | undefined): Generator<Topic> {
     yield* this.#index.at(text);
     let after: TextRange | null = previous === undefined ? null : { start: previous, end: null };

@@ -1,8 +1,9 @@
 /**
- * Tracks the applied changes that up-to-date watches have not been sent yet. Each change is examined once for all of
- * them, normally in the turn that applies it. A large revision takes several turns, and later changes wait.
+ * Tracks the applied changes that up-to-date watches have not been sent yet. Each change is examined once for all
+ * watches, normally in the event-loop turn that applies it. A large revision takes several turns, and later changes
+ * wait.
  *
- *   ──── sent ────│──── examined: topics found ────│──── rest of the same revision ────│ later ones │ end
+ *   ──── sent ────│──── examined, not sent ────│──── rest of the same revision ────│ later revisions │ end
  */
 import type { ChangeLog, ChangePlace } from '../../kv/records/changes.ts';
 import { byRevision, type Reading } from './batches.ts';
@@ -26,14 +27,14 @@ export class UnsentChanges {
     return this.#begin;
   }
 
-  /** True if the last turn did not finish sending the new changes to the up-to-date watches. */
+  /** True if the last event-loop turn did not finish sending the new changes to the up-to-date watches. */
   get isThere(): boolean {
     return this.#isThere;
   }
 
   /**
-   * Yields the unsent changes to watched keys, grouped by revision. `begin` advances only after the caller has consumed
-   * them, which may take several turns.
+   * Yields the unsent changes to watched keys, grouped by revision. `begin` advances only after the consumer has
+   * processed the changes, which may take several event-loop turns.
    */
   *take(isFollowed: (text: string) => boolean): Generator<Reading> {
     let cost = 0;

@@ -12,13 +12,19 @@ import type { Refusal } from '../reads/request-checks.ts';
 
 /** The estimated memory of one watch, without the keys of its range. */
 const WATCH_BYTES = 1_400;
-/** How many copies of a watch's range are in memory: one in the range index, and one in the name of its topic. */
+/**
+ * How many copies of a watch's range are in memory: one in the range index, and one in the map key that groups equal
+ * watches (`topicName`).
+ */
 const COPIES = 2;
-/** The ranges that one connection watches may total this many bytes times `watchesPerConnectionMax`. */
+/**
+ * The allowed average size of a watch's range keys. The ranges of one connection may total this many bytes times
+ * `watchesPerConnectionMax`.
+ */
 const RANGE_BYTES_ON_AVERAGE = 1024;
 /**
- * The ratio of the watch memory that one caller may use to what it must leave for others. It is multiplied by the
- * caller's weight. With weight 1 a caller may use three quarters.
+ * Limits one caller (client identity) to n / (n + 1) of the memory for watches, where n is this number times the
+ * caller's weight. With weight 1, a caller may use three quarters.
  */
 const TIMES_LEFT = 3;
 

@@ -25,7 +25,7 @@ export class WatchTable {
     this.#count += 1;
   }
 
-  /** The watch must be in the table. */
+  /** Removes a watch, which must be in the table. */
   remove({ connection, id }: Watch): void {
     const others = this.#watches.get(connection);
     others?.delete(id);

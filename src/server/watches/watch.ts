@@ -6,7 +6,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { RequestId, WatchFilter } from '../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 
-/** A range with options. All watches with the same topic get the same bytes. */
+/** A watched key range with its options. All watches that share a topic get the same encoded events. */
 export interface Topic {
   readonly name: string;
   readonly range: TextRange;
@@ -19,10 +19,10 @@ export interface Topic {
 }
 
 /**
- * What a node stores for a watch: its position, but never the changes that it has missed.
+ * The state of one watch. The node stores only the watch's position in history, and never buffers changes for it.
  *
- *   `at` is a position   the watch is behind: it gets changes from history, in pieces, while it has credit
- *   `at` is null         the watch is a follower of its topic: it has all changes, and gets new ones at once
+ *   `at` is a position   the watch is behind: it reads history in pieces, as fast as the client's flow control allows
+ *   `at` is null         the watch is up to date (a follower of its topic): it gets new changes as they are applied
  */
 export interface Watch {
   readonly connection: ConnectionId;
@@ -35,7 +35,8 @@ export interface Watch {
   /** An idle watch gets a progress message after this long; 0 disables these messages. */
   readonly progressMs: Millis;
   /**
-   * The bytes that may still be sent before the client grants more. Negative if the last message exceeded the credit.
+   * Flow control: the bytes that may still be sent before the client grants more. Negative if the last message was
+   * larger than the remainder.
    */
   credit: number;
   at: ChangePlace | null;

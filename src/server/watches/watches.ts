@@ -1,15 +1,13 @@
 /**
- * The watches of this node's clients. They are served from the node's own state machine, in commit order.
+ * Serves the watches of this node's clients from the node's own state machine, in commit order.
  *
- *   history   front ─────────────── a watch that is behind ─────────────── end
- *                                     │ gets a limited piece in each turn,    │ followers: each change is examined once
- *                                     │ in rotation with the others           │ for all of them, once it is applied
- *                                     └──────────── at the end ──────────────►│
- *                                     ◄─────────── without credit ────────────┘
+ *   behind       reads a limited piece of history in each event-loop turn, round-robin with other watches;
+ *                becomes up to date when it reaches the end of history
+ *   up to date   gets each change once it is applied; falls behind if flow control or a byte limit blocks it
  *
- * Every watch gets revisions in order, each exactly once and complete before the next one, and no progress beyond what
- * was sent. Only its position is stored, so a watch that does not continue costs nothing and delays no other. It ends
- * when history no longer contains its position.
+ * Every watch gets revisions in order, each exactly once and complete before the next. Progress messages never go
+ * beyond what was sent. Only a watch's position is stored, so a stalled watch buffers nothing and delays no other
+ * watch. A watch fails when its position is compacted out of history.
  */
 import type { Change, ChangePlace } from '../../kv/records/changes.ts';
 import { type TextRange, textRange } from '../../kv/tables/key-text.ts';
@@ -73,16 +71,16 @@ export class Watches {
   readonly #topics = new Topics();
   readonly #table = new WatchTable();
   readonly #memory: WatchMemory;
-  /** The watches that are catching up from history and have credit, in the order in which they are served. */
+  /** The watches that are catching up from history and that flow control does not block, in serving order. */
   readonly #behind = new Set<Watch>();
   readonly #slow = new Set<ConnectionId>();
   /** Closed connections whose watches are not all removed yet. They are also in `#slow`, so that they get no events. */
   readonly #closed = new Set<ConnectionId>();
   #removedInTurn = 0;
   readonly #untold: UnsentChanges;
-  /** The paused work of sending new changes to up-to-date watches, resumed in the next turn; null if there is none. */
+  /** The paused job that sends new changes to up-to-date watches; null if there is none. `turn` resumes it. */
   #telling: Generator<number, void> | null = null;
-  /** The time of this turn. */
+  /** The time at which the current event-loop turn began. */
   #now: Millis = 0;
   readonly #silences = new ProgressTimers();
   /** Up-to-date watches whose clients have requested a progress message. */
@@ -125,7 +123,7 @@ export class Watches {
 
   /**
    * Opens a watch, or sends the client a refusal. `leaderless` is the error message if the cluster is known to have no
-   * leader. Called between two turns.
+   * leader. Called between event-loop turns.
    */
   open(sender: Sender, message: WatchMessage, leaderless: string | null, now: Millis): void {
     const { connection, caller } = sender;
@@ -150,7 +148,7 @@ export class Watches {
 
   credit(connection: ConnectionId, id: RequestId, bytes: number): void {
     const watch = this.#table.find(connection, id);
-    // The watch may have ended while the message was in transit.
+    // The watch may have been removed while the client's message was in transit.
     if (watch === undefined) return;
     watch.credit += bytes;
     this.#place(watch);
@@ -163,9 +161,7 @@ export class Watches {
     this.#place(watch);
   }
 
-  /**
-   * Registers the watch for new changes if it is up to date, or else queues it to catch up if it may be sent anything.
-   */
+  /** Subscribes an up-to-date watch to new changes. Queues a watch that is behind, unless flow control blocks it. */
   #place(watch: Watch): void {
     if (watch.at === null) {
       this.#topics.follow(watch);
@@ -186,9 +182,7 @@ export class Watches {
     return credit > 0 && !this.#slow.has(connection);
   }
 
-  /**
-   * Records whether a connection has backpressure. While it does, its watches get nothing, whatever credit they have.
-   */
+  /** Records whether a connection has backpressure. While it does, nothing is sent to its watches. */
   isSlow(connection: ConnectionId, isSlow: boolean): void {
     if (isSlow) this.#slow.add(connection);
     else this.#slow.delete(connection);
@@ -208,7 +202,7 @@ export class Watches {
     this.#removeClosed();
   }
 
-  /** Removes the watches of closed connections up to the limit of a turn. Hundreds of connections may close at once. */
+  /** Removes the watches of closed connections, at most `ENDS_PER_TURN` in one event-loop turn. */
   #removeClosed(): void {
     for (const connection of this.#closed) {
       for (const watch of this.#table.of(connection)) {
@@ -230,9 +224,7 @@ export class Watches {
     this.#asked.delete(watch);
   }
 
-  /**
-   * Ends watches because the node cannot serve them, a limited number in each turn. Returns false while some are left.
-   */
+  /** Fails up to `ENDS_PER_TURN` watches, because the node cannot serve them. Returns false if watches remain. */
   failSome(code: ErrorCode, message: string): boolean {
     let count = 0;
     for (const watch of this.#table.all()) {
@@ -243,7 +235,7 @@ export class Watches {
     return true;
   }
 
-  /** Checks all watches again in the next turns, because the access rules have changed. */
+  /** Schedules a new check of every watch's access rights. Called when the access rules have changed. */
   recheck(): void {
     this.#unchecked = this.#table.all();
   }
@@ -269,7 +261,7 @@ export class Watches {
     this.#ports.toClient(connection, clientFailure(this.#view, id, code, message, 'not-applied', details));
   }
 
-  /** Sends changes and progress messages to the watches. Called once a turn, after the turn's entries were applied. */
+  /** Sends changes and progress messages to the watches. Called once per event-loop turn, after applying entries. */
   turn(now: Millis): void {
     this.#removedInTurn = 0;
     this.#removeClosed();
@@ -280,7 +272,9 @@ export class Watches {
     this.#tellProgress(now);
   }
 
-  /** Sends new changes to up-to-date watches, within the turn's budget. Resumes where the last turn stopped. */
+  /**
+   * Sends new changes to up-to-date watches, within the budget `COST_PER_TURN`. Resumes where the last call stopped.
+   */
   #tellFollowers(now: Millis): void {
     this.#now = now;
     if (this.count === 0) {
@@ -311,7 +305,7 @@ export class Watches {
     const shared = new SharedParts();
     let audience: Audience | null = null;
     for (const [topic, told] of this.#topics.followed(changes)) {
-      // A watch on a single key has all it needs even from a partly read revision, which changes a key at most once.
+      // A revision changes each key at most once, so even a partly read revision is complete for a single-key watch.
       const isWhole = !goesOn || isOneKey(topic.range);
       for (const watch of topic.followers) {
         if (audience === null || !isFor(audience, told, topic.previous, isWhole)) {
@@ -346,7 +340,7 @@ export class Watches {
         const isReached = this.#turnBytes.allows(connection);
         const told: Watch[] = [];
         for (const watch of all) {
-          // Skip a watch that has fallen behind, perhaps at an earlier part, or that starts at a later revision.
+          // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this loop.
           if (watch.at !== null || watch.from > part.revision) continue;
           if (isReached && this.#mayHear(watch) && this.#hasRoomFor(watch)) told.push(watch);
           else this.#leaveBehind(watch, part.place);
@@ -402,8 +396,8 @@ export class Watches {
   }
 
   /**
-   * Whether the watch has caught up, but must wait until the up-to-date watches have been sent all changes too. If it
-   * joined them earlier, it would get some changes twice.
+   * Whether the watch has reached the end of history, but cannot join the up-to-date watches yet. Those still have
+   * unsent changes, which this watch would then get a second time.
    */
   #waitsForOthers({ at, held }: Watch): boolean {
     return this.#untold.isThere && held === null && at === this.#machine.changes.end;
@@ -452,13 +446,13 @@ export class Watches {
   }
 
   /**
-   * Sends progress to watches whose clients have asked for it, and to those that have got nothing for their interval.
-   * Watches that are behind have to catch up first.
+   * Sends progress messages to watches whose clients have requested one, and to watches that have been idle for their
+   * `progressMs`. A watch that is behind gets none until it has caught up.
    */
   #tellProgress(now: Millis): void {
     if (this.#untold.isThere) return;
     for (const watch of this.#asked) {
-      // A watch that cannot be sent its progress now is added again by `#place` when it can.
+      // Remove the watch even if it is blocked or behind. `#place` adds it again once it can be sent progress.
       this.#asked.delete(watch);
       if (watch.at === null && this.#mayHear(watch)) this.#tellProgressOf(watch, now);
     }

@@ -11,8 +11,8 @@ export interface ApplierOptions {
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
   /**
-   * The most work for applying entries in one turn, in steps of about 2 µs. Both the writes themselves and the deferred
-   * work in `StateMachine.advance` count.
+   * The most work for applying entries in one event-loop turn, in steps of about 2 µs. Both the writes themselves and
+   * the deferred work in `StateMachine.advance` count.
    */
   readonly stepsPerTurn: number;
   readonly tap?: LoopTap;
@@ -29,9 +29,9 @@ const REPLAY_MS_PER_WRITE = 0.007;
  */
 const STEPS_PER_WRITE = 2;
 /**
- * At least this share of the waiting entries is applied in each turn, even beyond the turn's budget. This bounds the
- * backlog of a slow follower at eight replication windows, because the leader sends at most one window for each
- * acknowledgement, and the follower acknowledges once a turn.
+ * At least this fraction of the waiting entries is applied in each event-loop turn, even if that exceeds the work
+ * budget. This bounds a slow follower's backlog at eight replication windows: the follower acknowledges once per turn,
+ * and the leader sends at most one window of entries per acknowledgement.
  */
 const SHARE_MIN = 1 / 8;
 /**
@@ -57,9 +57,9 @@ interface ApplierParts {
 }
 
 /**
- * Applies committed entries to the state machine, and delivers the replies to the clients of this node. The work of a
- * turn is limited, so that heartbeats and votes are handled in between. A long entry, such as the deletion of a million
- * keys, is spread over several turns while the entries after it wait.
+ * Applies committed entries to the state machine, and delivers the replies to the clients of this node. The work in one
+ * event-loop turn is limited, so that heartbeats and votes are handled in between. A long entry, such as the deletion
+ * of a million keys, is spread over several turns while the entries after it wait.
  */
 export class Applier {
   readonly #machine: StateMachine;
@@ -90,12 +90,12 @@ export class Applier {
     this.#second = secondOf(machine.clusterTimeMs);
   }
 
-  /** The last entry that the state machine has begun or applied. */
+  /** The position of the entry that the state machine is applying, or has applied last. */
   get applied(): Position {
     return this.#applied;
   }
 
-  /** Whether entries are waiting or partly applied, so that the loop must run another turn. */
+  /** Whether entries are waiting or partly applied, so that the event loop must run again at once. */
   get isBehind(): boolean {
     return this.#isFresh || this.#waiting.length > 0;
   }
@@ -120,7 +120,7 @@ export class Applier {
     if (entries.length > 0) this.#waiting = [...this.#waiting, ...entries];
   }
 
-  /** Applies new entries, after those that were left over from earlier turns. */
+  /** Applies new entries, after those that were left over from earlier calls. */
   apply(entries: readonly Entry[]): void {
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
     let digest: { readonly at: Position; readonly digest: string } | null = null;
@@ -175,7 +175,7 @@ export class Applier {
 
   /**
    * Reports that the current entry is fully applied. Returns true if it is the first entry in a new second of cluster
-   * time, after which the state digest is compared.
+   * time; the nodes compare their state digests at these entries.
    */
   #isWhole(): boolean {
     this.#isFresh = false;

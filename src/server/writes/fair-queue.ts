@@ -1,13 +1,14 @@
 /**
- * Holds requests until there is room for them. Nearly always all of them can continue at once. Otherwise callers take
- * turns, and the connections of a caller share its turns. Each turn is worth the same number of bytes (deficit round
- * robin, Shreedhar and Varghese 1995). So a caller with many requests or connections delays only itself.
+ * Queues requests until there is capacity for them. Nearly always, all requests can proceed at once. Under overload,
+ * callers (client identities) are served by deficit round robin (Shreedhar and Varghese 1995): each round-robin turn
+ * grants a caller 64 KiB, and the caller's connections share its turns. So a caller with many requests or connections
+ * delays only itself.
  *
  *   caller a   a1 a2 a3, of 1 MiB each                     a1 is taken in the 16th turn of its caller, a2 in the 32nd
  *   caller b   b1 on one connection, b2 on another one     b1 is taken in the next turn of its caller, b2 a turn later
  *
- * `take` is called in each turn of the loop. Its cost depends on the items that are taken or new, not on those that
- * wait.
+ * `take` is called in every iteration of the event loop. Its cost depends on the number of new and taken items, not on
+ * the number of waiting items.
  */
 export interface FairQueueOptions<T> {
   readonly callerOf: (item: T) => unknown;
@@ -52,8 +53,8 @@ interface Line<T> {
 
 const TURN_BYTES = 64 * 1024;
 /**
- * Each call of `take` counts as this many new items towards the next scan for obsolete items, so that scans happen even
- * if no items arrive.
+ * The queue scans for obsolete items after enough new items have arrived. Each call of `take` counts as this many new
+ * items, so that scans also happen when nothing arrives.
  */
 const LOOKS_PER_TAKE = 64;
 
@@ -66,13 +67,14 @@ export class FairQueue<T> {
   /** The callers' groups in round-robin order. May include groups that have become empty. */
   #turns = new Rotation<Group<T>>();
   /**
-   * Queues whose first item has changed since the last `take`, in the order of their turns. Only these can begin with a
-   * priority item.
+   * The queues whose first item has changed since the last `take`, in round-robin order. `take` looks for priority
+   * items only in these queues, because it has already checked the others.
    */
   #changed = new Set<Line<T>>();
   #length = 0;
   /**
-   * The number of items added since the last scan for obsolete items. A scan is due when it reaches half the length.
+   * The number of items added since the last scan for obsolete items. The next scan is due when this reaches half the
+   * number of queued items.
    */
   #news = 0;
 
@@ -220,8 +222,8 @@ export class FairQueue<T> {
   }
 
   /**
-   * Takes the items of one round-robin turn from the first caller's first queue. That queue then moves to the back, and
-   * so does the caller if it has used up its turns.
+   * Runs one round-robin turn: takes items from the next queue of the next caller. That queue then moves to the back of
+   * its caller's queues. The caller moves to the back too if it has used up its consecutive turns.
    */
   #nextTurn(roomBytes: number): readonly T[] {
     const { isOver, bytesOf, goesWith } = this.#options;
@@ -256,7 +258,7 @@ export class FairQueue<T> {
     this.#length -= count;
     const [next] = line.items;
     if (next !== undefined) {
-      // Cap the credit at the size of the next item, so that it does not pile up while there is no room.
+      // Cap the deficit counter at the size of the next item, so that it does not grow while the queue is blocked.
       line.creditBytes = Math.min(line.creditBytes, bytesOf(next));
       this.#standLast(line);
     } else {

@@ -46,7 +46,8 @@ export class Forwarding {
   #nextBatch: number;
 
   /**
-   * `firstBatch` is the number of the first batch. It must exceed the numbers that earlier cores used (`LeaderView`).
+   * `firstBatch` is the number of the first forwarded batch. It must exceed all numbers that this process has used
+   * before, because answers to earlier batches may still arrive (`LeaderView.firstBatch`).
    */
   constructor(ports: Pick<LoopPorts, 'toPeer' | 'explain'>, options: ForwardingOptions, firstBatch: number) {
     this.#nextBatch = firstBatch;

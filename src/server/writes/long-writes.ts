@@ -1,8 +1,8 @@
 /**
- * Writes that affect many keys: deletions of ranges or of a lease's keys, and transactions that compare or read ranges.
- * They are a few bytes in the log, but may take seconds to apply, and everything else waits for them. So until such a
- * write is applied, the leader holds back all writes without priority. The next long write then competes in the fair
- * queue with the requests that have arrived meanwhile.
+ * Tracks long writes, which affect many keys: deletions of ranges or of a lease's keys, and transactions that compare
+ * or read ranges. A long write is a few bytes in the log, but may take seconds to apply, and all later entries wait for
+ * it. So until it is applied, the leader keeps puts, increments, transactions and other long writes in the fair queue
+ * (fair-queue.ts). The next long write then has to compete there with the requests that have arrived meanwhile.
  */
 import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -16,8 +16,8 @@ import type { Proposal } from './proposal.ts';
 /** In the fair queue, each key that a write affects counts as this many bytes. */
 const BYTES_PER_KEY = 1_024;
 /**
- * The most keys that are counted towards a write's cost in the fair queue. At this cost it already waits for many turns
- * of the other callers.
+ * The most keys that count towards a write's cost in the fair queue. A higher cost is not needed: at this cost, other
+ * clients are already served many times before the write.
  */
 const COUNTED_KEYS_MAX = 4_096;
 /** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */
@@ -31,7 +31,7 @@ export function takesLong({ keys }: Pick<Proposal, 'keys'>): boolean {
   return keys > FEW_KEYS;
 }
 
-/** Whether the operation may affect any number of keys. This decodes transactions, so ask only once. */
+/** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
 export function mayTakeLong(operation: Bytes): boolean {
   const kind = kindOf(operation);
   if (kind === KIND.delete) return isOfRange(operation);
@@ -72,8 +72,8 @@ export class LongWrites {
   }
 
   /**
-   * Whether a write that affects many keys is being applied, or waits in the log. One from an earlier term is not
-   * waited for, because it may have been overwritten.
+   * Whether a write that affects many keys is being applied, or is in the log and not applied yet. An unapplied write
+   * from an earlier term is ignored, because its entry may have been overwritten.
    */
   get isUnderWay(): boolean {
     const { term, index } = this.#last;

@@ -1,12 +1,12 @@
 /**
- * Writes of this node's clients whose position in the log the leader has named: the n-th request of the entry (index,
- * term). From here on only the log decides their outcome:
+ * Tracks the writes of this node's clients after the leader has reported their position in the log: an entry (index,
+ * term) and an ordinal within it. From then on, the log alone decides each write's outcome:
  *
- *   applied with that term              the client gets the reply
- *   applied with another term           lost: the entry can never be committed, so the write may be proposed again
- *   a later term is applied before it   also lost: terms never decrease along a log, so the entry cannot follow it
- *   a later term names a new position   not decided: that leader may fail before it commits, and a node with the older
- *                                       entry may still be elected (Raft paper, section 5.4.2 and figure 8)
+ * - The index is applied with that term: the client gets the reply.
+ * - The index is applied with another term: the write is lost, and may be proposed again.
+ * - An earlier index is applied with a later term: the write is lost too, because terms never decrease along a log.
+ * - A later leader has only reported a position for another write: nothing is decided. That leader may fail before it
+ *   commits, and a node with the older entry may still be elected (Raft paper, section 5.4.2 and figure 8).
  */
 import type { Reply } from '../../kv/contract/operation.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
@@ -40,8 +40,8 @@ export interface PlacedWritesOwner {
 export class PlacedWrites {
   readonly #owner: PlacedWritesOwner;
   /**
-   * The waiting writes by log index, usually in one `Place` for each term. If a peer claims a term in which this node
-   * led, this node's own `Place` comes first.
+   * The waiting writes by log index. Each index usually has one `Place` (a group of writes) per term. If a faulty peer
+   * reports a position in a term that this node led, this node's own group comes first and takes precedence.
    */
   readonly #places = new SequenceMap<Place[]>();
   /** A lower bound for the terms of all waiting writes. */
@@ -52,8 +52,8 @@ export class PlacedWrites {
   #begun: Position = { index: 0, term: 0 };
   #waiters: Waiters | null = null;
   /**
-   * After this many new writes, those that have timed out are removed. A node that is far behind applies nothing for a
-   * long time.
+   * The number of writes to add before the next sweep for timed-out writes. Without the sweep, they would pile up on a
+   * node that is far behind and applies nothing for a long time.
    */
   #untilLook = LOOK_THROUGH_MIN;
 
@@ -95,7 +95,7 @@ export class PlacedWrites {
     this.#untilLook = Math.max(LOOK_THROUGH_MIN, open);
   }
 
-  /** Called right before the entry is applied. All writes that wait for it are known by now. */
+  /** Called right before an entry is applied. Selects the writes that wait for it; no more can be added after this. */
   begin({ index, term }: Position): void {
     this.#begun = { index, term };
     this.#waiters = this.#places.get(index)?.find((place) => place.term === term)?.waiters ?? null;

@@ -1,4 +1,4 @@
-/** A write on its way into the log, and who waits for it. */
+/** The types for a write that the leader is about to append to the log, and for the origin that awaits its result. */
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
@@ -12,7 +12,7 @@ export interface Proposal {
   readonly keys: number;
 }
 
-/** Who waits for a proposal: a client of this node, another node for one of its clients, or nobody. */
+/** The source of a proposal: a client of this node, a peer that forwarded a client's write, or the leader itself. */
 export type Origin =
   | { readonly type: 'client'; readonly request: WriteRequest }
   | { readonly type: 'peer'; readonly batch: InboundBatch; readonly slot: number }
@@ -31,8 +31,8 @@ export interface InboundBatch {
   readonly results: (ForwardResult | undefined)[];
   missing: number;
   /**
-   * Whether the batch contains a write without priority (put, increment, txn). If so, the whole batch loses priority,
-   * because it is answered as a whole.
+   * Whether the batch contains a put, an increment or a transaction, which the leader may delay under load. If so, the
+   * whole batch may be delayed, because it is answered in one message.
    */
   readonly canWait: boolean;
 }

@@ -22,8 +22,8 @@ export function goesAhead(proposal: Proposal): boolean {
 }
 
 /**
- * Returns the caller that the fair queue charges for the request. null for the nodes' own operations and for renewals,
- * so that they do not queue behind a caller's other writes.
+ * Returns the caller (client identity) under which the fair queue files the request. Returns null for the nodes' own
+ * operations and for lease and session renewals, so that these never wait behind a caller's other writes.
  */
 export function callerOf({ caller, operation }: EncodedRequest): Caller | null {
   return caller === 'node' || isRenewal(operation) ? null : caller;
@@ -45,8 +45,9 @@ export function ownerOf({ origin }: Proposal): ConnectionId | MemberId | null {
 }
 
 /**
- * Whether two proposals belong to the same forwarded batch. They must enter the log together: the batch is answered as
- * a whole, so otherwise some writes would be applied before the follower learns their positions.
+ * Whether two proposals belong to the same forwarded batch, and so must enter the log together. The leader reports the
+ * log positions of a whole batch in one message. If the batch were split, the follower could apply some of its writes
+ * before it learns their positions.
  */
 export function areAnsweredTogether({ origin: one }: Proposal, { origin: other }: Proposal): boolean {
   return one.type === 'peer' && other.type === 'peer' && one.batch === other.batch;
@@ -109,8 +110,8 @@ export function notLeading(): ForwardResult {
 }
 
 /**
- * Divides proposals into entries of limited cost, with at least one request each. The requests of an entry are answered
- * together (applier.ts). So a request that may take long ends its entry, and the requests before it do not wait for it.
+ * Divides proposals into log entries of limited cost, with at least one request each. A request that may take long to
+ * apply is always the last in its entry.
  */
 export function asEntries(
   proposals: readonly Proposal[],
@@ -120,8 +121,8 @@ export function asEntries(
 }
 
 /**
- * Moves expiries of leases and sessions to the end, so that writes that have waited for one expiry entry do not wait
- * for the next one as well.
+ * Moves lease and session expiries behind the other proposals. A write that has already waited for one expiry entry
+ * then does not have to wait for the next one too.
  */
 function endsLast(proposals: readonly Proposal[]): readonly Proposal[] {
   if (!proposals.some(isEnd)) return proposals;
@@ -157,9 +158,9 @@ export function ownRequest(operation: Operation): EncodedRequest {
 }
 
 /**
- * Groups writes into batches for forwarding. Renewals, long writes and each caller's writes get separate batches. The
- * leader may delay any of these and answers a batch as a whole, so in a mixed batch some writes would be applied before
- * this node learns their positions.
+ * Groups writes into batches for forwarding to the leader. Renewals, long writes and each caller's writes get separate
+ * batches, because the leader may delay each kind separately. The leader reports log positions only for a whole batch.
+ * So with a mixed batch, this node could apply some writes before it learns their positions.
  */
 export function asForwardBatches(
   requests: readonly WriteRequest[],

@@ -6,8 +6,8 @@
  *             └─ no reachable leader ────► waiting ───► routed again when that changes
  *
  * If an entry of another term took the write's position, the write is known to be lost, and routing it again is safe.
- * If the leader disconnected before it named a position, this is not known, and the client gets `unknown` (Raft
- * dissertation, section 6.3).
+ * If the leader disconnects before it reports a position, the write may or may not be in the log, and the client gets
+ * the outcome `unknown` (Raft dissertation, section 6.3).
  */
 import type { Raft } from '../../raft/raft.ts';
 import { weightOf } from '../../kv/contract/caller.ts';
@@ -89,7 +89,7 @@ export class WritePath {
       missed: (request) => this.#unknown(request, 'UNAVAILABLE', MISSED),
       misplaced: (requests, by) => {
         for (const request of requests) this.#unknown(request, 'INTERNAL', MISPLACED);
-        // Closes the connection, as for any invalid frame.
+        // Close the connection to the faulty leader, as after any invalid frame.
         ports.toPeer(by, { type: 'refuse', code: 'FRAME_INVALID', message: MISPLACED });
       },
     });
@@ -132,8 +132,9 @@ export class WritePath {
   }
 
   /**
-   * Whether new writes must wait, to keep their order: a write from an earlier term may turn out lost, and must then be
-   * proposed again first. This is decided as soon as an entry of the current term is applied.
+   * Whether new writes must wait to preserve the order of writes. A pending write from an earlier term may turn out to
+   * be lost, and must then be proposed again before newer writes. The wait ends when an entry of the current term is
+   * applied.
    */
   get #mayBeOvertaken(): boolean {
     return this.placed.hasOlderThan(this.#view.term);
@@ -180,7 +181,10 @@ export class WritePath {
     });
   }
 
-  /** Passes the writes of this turn to the core or to the leader: many clients in one entry or one message. */
+  /**
+   * Passes the queued writes to the Raft core if this node leads, or else forwards them to the leader. The writes of
+   * many clients share one log entry or one message.
+   */
   flush(now: Millis): void {
     if (now >= this.#retryAt) this.routeWaiting();
     this.#flushProposals(now);
@@ -243,7 +247,9 @@ export class WritePath {
     this.placed.add(request, term, index, ordinal, by);
   }
 
-  /** Routes writes again whose entries can never be committed, ahead of the newer writes that were held. */
+  /**
+   * Routes lost writes again, ahead of newer writes that are waiting. A write is lost if its entry can never commit.
+   */
   #again(requests: readonly WriteRequest[]): void {
     if (requests.length > 0) {
       const text = `${requests.length} writes are routed again: entries of another leader took their places in the log`;
