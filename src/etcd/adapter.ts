@@ -1,4 +1,4 @@
-/** Serves etcd clients on the client port: gRPC on HTTP/2 connections, and JSON. */
+/** Serves etcd clients on the node's client port, both gRPC calls over HTTP/2 and calls to the JSON gateway. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
   createServer,
@@ -21,14 +21,20 @@ import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
 import { OpenCall } from './open-call.ts';
 import type { Admit, EtcdNode, Sender } from './contract/node.ts';
 
-/** Below the node's limit for the requests of a connection. */
+/**
+ * Maximum number of concurrent gRPC calls on one connection. It is below the node's own limit for requests in flight on
+ * a connection.
+ */
 const STREAMS_MAX = 1_000;
-/** Enough for a value of the largest size. With 64 KiB each such put would wait for several round trips. */
+/**
+ * The HTTP/2 flow-control window. It holds a value of the maximum size. With the default of 64 KiB, a put of such a
+ * value would take several round trips.
+ */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 
 /** The idle time before TCP keep-alive probes begin. */
 const KEEP_ALIVE_MS = 30_000;
-/** A client that takes nothing of its answers for this long is disconnected, as over WebSocket. */
+/** A client that has unread responses and reads nothing for this long is disconnected, like a WebSocket client. */
 const ANSWER_TIMEOUT_MS = 300_000;
 
 export class EtcdAdapter {
@@ -45,17 +51,18 @@ export class EtcdAdapter {
     this.#links = new Links(this.#turns);
     this.#requestBytesMax = requestBytesMax;
     this.#server = createServer({
-      // In MiB. With the default of 10, Node.js refuses calls while a large response is sent. The node has its own limit.
+      // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js refuses new calls
+      // while it sends a large response. Quorate limits the memory of clients itself.
       maxSessionMemory: 1_024,
       settings: { initialWindowSize: WINDOW_BYTES, maxConcurrentStreams: STREAMS_MAX },
     });
-    // The connection is closed, and its calls end.
+    // Ignore the error: Node.js closes the failed HTTP/2 connection, which also ends its calls.
     this.#server.on('sessionError', () => {});
   }
 
-  /** Serves a connection that began with the preface of HTTP/2. */
+  /** Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. */
   serve(socket: Socket, admit: Admit): void {
-    // A client that was switched off does not close its connection.
+    // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setNoDelay(true);
     this.#server.once('session', (session) => {
@@ -67,7 +74,8 @@ export class EtcdAdapter {
       });
     });
     socket.once('close', () => this.#sessions.delete(socket));
-    // The caller is unknown until the headers of a call are parsed, so reading is shared by IP address.
+    // Time for reading is normally divided fairly among authenticated clients. The client's identity is unknown until
+    // its headers are parsed, so use its IP address instead.
     const address = `address:${socket.remoteAddress}`;
     this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(address)));
   }
@@ -83,14 +91,15 @@ export class EtcdAdapter {
   }
 
   #answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket, admit: Admit): void {
-    // The client has gone, or has cancelled the call.
+    // Ignore stream errors: they mean that the client has disconnected or cancelled the call.
     stream.on('error', () => {});
     headers[':authority'] &&= withoutScheme(headers[':authority']);
     const sender = admit(headers);
     if ('code' in sender) return refuse(stream, sender);
     const call = this.#call(stream, socket, sender, headers);
     const method = BY_GRPC_PATH.get(headers[':path'] ?? '');
-    // Any call may outlast its credentials: a lock waits, and a client can hold back its request.
+    // Abort the call if its credentials expire or are revoked. Any call can last that long: it may wait for a lock, or
+    // the client may send its request slowly.
     const ended = sender.follow?.(() => revoke(stream));
     if (ended !== undefined) stream.once('close', ended);
     void serveGrpc(stream, method, call, this.#requestBytesMax);
@@ -100,7 +109,7 @@ export class EtcdAdapter {
     return new OpenCall({ node: this.#node, link: this.#links.of(socket, sender), sender, headers, answer });
   }
 
-  /** Tells clients to use other nodes (GOAWAY). The calls that have begun go on. */
+  /** Sends GOAWAY on all HTTP/2 connections, so that clients move to other nodes. Calls in progress continue. */
   sayGoodbye(): void {
     for (const session of this.#sessions.values()) session.close();
   }
@@ -117,11 +126,11 @@ export class EtcdAdapter {
   }
 }
 
-/** The credentials with which the call began are no longer valid. */
+/** Fails a call with `invalidToken`, because its credentials have expired or were revoked since it began. */
 function revoke(stream: ServerHttp2Stream): void {
-  // The client may ignore the status and send further requests.
+  // Stop reading requests, because the client may ignore the error and send more.
   stream.removeAllListeners('data');
-  // A stream with responses is closed after its trailers.
+  // Close the stream if no response has been sent yet. Otherwise `refuse` closes it after sending the trailers.
   if (!stream.headersSent) setImmediate(() => stream.close());
   refuse(stream, etcdError('invalidToken'));
 }

@@ -5,7 +5,7 @@ import type { ClusterActions, EtcdNode, Sender } from './contract/node.ts';
 import { timeoutIn } from './grpc/server.ts';
 import type { NodeLink } from './link/node-link.ts';
 
-/** The longest time for a call. etcd has the same limit for a write: 5 s and two election timeouts. */
+/** Upper bound of a call's timeout. It equals etcd's timeout for a write: 5 s plus two election timeouts. */
 const TIMEOUT_MS_MAX = 7_000;
 const GONE = new Error('the client has gone');
 
@@ -14,7 +14,7 @@ interface CallParts {
   readonly link: NodeLink;
   readonly sender: Sender;
   readonly headers: IncomingHttpHeaders;
-  /** The stream for the response. It closes when the client no longer waits. */
+  /** The stream to which the response is written. It closes when the call is complete, cancelled or disconnected. */
   readonly answer: Writable;
 }
 
@@ -32,13 +32,16 @@ export class OpenCall implements Call {
     this.node = node;
     this.link = link;
     this.actions = sender.actions;
-    // The gateway has a prefix for what gRPC calls metadata.
+    // gRPC clients send the `hasleader` metadata as a plain header. JSON clients prefix it with `grpc-metadata-`.
     this.requiresLeader = (headers['hasleader'] ?? headers['grpc-metadata-hasleader']) === 'true';
     this.timeoutMs = Math.min(timeoutIn(headers) ?? TIMEOUT_MS_MAX, TIMEOUT_MS_MAX);
     this.#answer = answer;
   }
 
-  /** Created on first use, because most calls do not need a signal, which costs as much as the rest of a call. */
+  /**
+   * Aborts when the response stream closes. The signal is created on first use, because most calls do not need it, and
+   * creating it costs as much as the rest of a call.
+   */
   get signal(): AbortSignal {
     if (this.#signal !== null) return this.#signal;
     const controller = new AbortController();

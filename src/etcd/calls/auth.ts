@@ -1,6 +1,7 @@
 /**
- * The methods of the service `Auth`. Quorate has access tokens and access rules in files, not users and roles. So a
- * client authenticates with the name of a token and the token as its password, and cannot change anything.
+ * Implements etcd's `Auth` service. Quorate has no users or roles; it reads access tokens and access rules from files.
+ * A client therefore logs in with a token's name as the user and the token as the password. All methods that manage
+ * users and roles are refused.
  */
 import { type Call, headerOf } from '../contract/call.ts';
 import { etcdError } from '../contract/status.ts';

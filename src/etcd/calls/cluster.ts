@@ -1,4 +1,4 @@
-/** The methods of the service `Cluster`. */
+/** Implements etcd's `Cluster` service, which lists and changes members. */
 import { isIP } from 'node:net';
 import { QuorateError } from '../../wire/errors.ts';
 import { type Call, headerOf } from '../contract/call.ts';
@@ -19,8 +19,8 @@ export async function listMembers(
 }
 
 /**
- * The node joins when it is started. etcd does not send its name. So that is the user in the URL, or the first part of
- * the host.
+ * Adds a member, which joins the cluster once it is started. Quorate needs a node name, but etcd's request has only a
+ * peer URL. The name is therefore the URL's user name if it has one, and otherwise the first label of its host name.
  */
 export async function addMember(
   { peerURLs }: MessageOf<typeof schema.MemberAddRequest>,
@@ -51,7 +51,10 @@ export async function removeMember(
   );
 }
 
-/** Nodes report their own address when they connect. */
+/**
+ * Refuses to change a member's peer URL, because in Quorate each node announces its own address when it connects.
+ * Succeeds if the URL is unchanged.
+ */
 export async function updateMember(
   { ID: id, peerURLs }: MessageOf<typeof schema.MemberUpdateRequest>,
   call: Call,
@@ -63,7 +66,7 @@ export async function updateMember(
   throw new EtcdError(GRPC.UNIMPLEMENTED, message);
 }
 
-/** The leader promotes a learner as soon as it has caught up. */
+/** Always fails: Quorate has no manual promotion. The leader promotes a learner as soon as it has caught up. */
 export async function promoteMember(
   { ID: id }: MessageOf<typeof schema.MemberIdRequest>,
   call: Call,
@@ -74,7 +77,7 @@ export async function promoteMember(
 
 function membersOf(call: Call, members: readonly EtcdMember[]): Members {
   return {
-    // As in etcd, there is no revision.
+    // The revision is 0, because etcd also leaves it out of membership responses.
     header: headerOf(call, { revision: 0, term: call.node.cluster().term }),
     members: members.map(({ id, name, peerUrl, clientUrl, isLearner }) => ({
       ID: id,
@@ -101,7 +104,10 @@ function nameIn(url: string): string | null {
   return isIP(hostname) !== 0 || hostname.startsWith('[') || name === '' ? null : name;
 }
 
-/** Only the leader changes members. Clients send the request to the next node if this one is not the leader. */
+/**
+ * Runs the membership change `act` if this node is the leader. Otherwise throws an error that makes the client retry on
+ * another node.
+ */
 async function asLeader(
   call: Call,
   act: (actions: ReturnType<Call['actions']>) => Promise<void>,
@@ -110,7 +116,7 @@ async function asLeader(
   try {
     await act(call.actions());
   } catch (error) {
-    // The other members would have no majority.
+    // Here NO_QUORUM means that the remaining members would have no majority after the change.
     if (QuorateError.is(error) && error.code === 'NO_QUORUM') throw etcdError('tooFewStarted');
     throw error;
   }

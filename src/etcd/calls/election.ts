@@ -1,4 +1,4 @@
-/** The service `Election`. */
+/** Implements etcd's `Election` service, with which clients elect a leader among themselves. */
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
 import { type Call, headerOf } from '../contract/call.ts';
@@ -10,7 +10,7 @@ import { keyValue } from './kv/ranges.ts';
 
 type Response<Type> = Promise<Draft<MessageOf<Type>>>;
 
-/** Resolves when the client leads. */
+/** Enters the client as a candidate, and resolves when it has won the election. */
 export async function campaign(
   request: MessageOf<typeof schema.CampaignRequest>,
   call: Call,
@@ -70,7 +70,10 @@ export async function leaderOf(
   return { header, kv };
 }
 
-/** Sends the value of the leader, and each later one, until the client cancels the call. */
+/**
+ * Sends the value of the election's current winner, and again whenever the winner or its value changes. Runs until the
+ * client cancels the call.
+ */
 export async function observe(
   requests: AsyncIterable<MessageOf<typeof schema.LeaderRequest>>,
   send: (response: Draft<MessageOf<typeof schema.LeaderResponse>>) => Promise<void>,
@@ -81,7 +84,10 @@ export async function observe(
   }
 }
 
-/** Resolves when the leader has gone. */
+/**
+ * Sends the value of the election's current (or next) winner and each update of that value. Resolves when the winner's
+ * key is deleted.
+ */
 async function observeOne(
   name: Uint8Array,
   send: (response: Draft<MessageOf<typeof schema.LeaderResponse>>) => Promise<void>,

@@ -1,6 +1,6 @@
-/** Lets any part of a stream end all of it. */
+/** An error shared by the concurrent tasks of one streaming call. Any task can set it to fail the whole call. */
 export class Failure {
-  /** Rejects with the first error. */
+  /** Rejects with the first error that is passed to `with`. Never resolves. */
   readonly promise: Promise<never>;
   #reject: ((error: unknown) => void) | null = null;
 
@@ -8,7 +8,7 @@ export class Failure {
     this.promise = new Promise((_, reject) => {
       this.#reject = reject;
     });
-    // It may fail before it is awaited.
+    // Avoid an unhandled rejection: the promise may reject before anything awaits it.
     this.promise.catch(() => {});
   }
 

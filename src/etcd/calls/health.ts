@@ -4,7 +4,7 @@ import { EtcdError, GRPC } from '../contract/status.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type { HealthCheckRequest, HealthCheckResponse } from '../schema/auth.ts';
 
-/** An empty name stands for the whole server. */
+/** Reports whether the node is serving. Accepts only the empty service name, which in gRPC means the whole server. */
 export async function checkHealth(
   { service }: MessageOf<typeof HealthCheckRequest>,
   { node }: Call,

@@ -1,4 +1,4 @@
-/** `Lease.LeaseGrant`, `LeaseRevoke`, `LeaseTimeToLive` and `LeaseLeases`. etcd counts in seconds. */
+/** Implements etcd's `Lease` service. etcd measures a lease's TTL in seconds, and Quorate in milliseconds. */
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
 import type { LeaseInfo, LeaseQuery, LeaseResult } from '../../kv/contract/operation.ts';
@@ -11,11 +11,13 @@ import { execute } from './kv/kv.ts';
 import { sortedInSteps } from './kv/long-lists.ts';
 import { hasType } from './kv/has-type.ts';
 
-/** etcd raises shorter times silently to this many seconds. */
+/** Minimum TTL in seconds. As in etcd, a shorter TTL is raised to this value without an error. */
 const TTL_MIN = 2;
-/** etcd's own limit. */
+/** etcd's maximum TTL in seconds. A request for a longer TTL is rejected. */
 const TTL_MAX = 9_000_000_000;
-/** 34 years. A longer lease gets this time, and the answer says so. */
+/**
+ * Quorate's maximum TTL in seconds (34 years). A longer TTL is reduced to this, and the response has the reduced value.
+ */
 const QUORATE_TTL_MAX = Math.floor(2 ** 40 / 1_000);
 
 export async function grant(
@@ -35,10 +37,15 @@ export async function revoke(
   return { header: headerOf(call, await execute('leaseRevoke', { type: 'leaseRevoke', id }, call)) };
 }
 
-/** The renewals of a stream that are under way. One that takes long does not delay the others. */
+/**
+ * Maximum number of concurrent renewals in one keep-alive stream. Renewals run concurrently so that a slow one does not
+ * delay the others.
+ */
 const RENEWALS_MAX = 256;
 
-/** A renewal that fails ends the stream. Clients then open another one. */
+/**
+ * Renews a lease for each request in the stream. If a renewal fails, the stream fails, and the client opens a new one.
+ */
 export async function keepAlive(
   requests: AsyncIterable<MessageOf<typeof schema.LeaseKeepAliveRequest>>,
   send: (response: Draft<MessageOf<typeof schema.LeaseKeepAliveResponse>>) => Promise<void>,
@@ -64,7 +71,7 @@ export async function keepAlive(
   await Promise.race([receive(), failure.promise]);
 }
 
-/** A lease that has ended has no time left, which is not an error. */
+/** Renews one lease. If the lease has expired or was revoked, the response has a TTL of 0 instead of an error. */
 async function renewed(
   { ID: id }: MessageOf<typeof schema.LeaseKeepAliveRequest>,
   call: Call,
@@ -90,7 +97,7 @@ export async function timeToLive(
   };
 }
 
-/** Returns all leases, beginning with the one that ends next. */
+/** Returns all leases, sorted by remaining time, shortest first. */
 export async function list(
   _: unknown,
   call: Call,

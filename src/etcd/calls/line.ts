@@ -1,9 +1,10 @@
 /**
- * The lines of locks and elections, exactly as etcd's Go package `concurrency` makes them, so that its users and those of
- * `v3lockpb` and `v3electionpb` wait for each other.
+ * The wait queue ("line") behind a lock or an election. Each waiter has one key, named after its lease. The keys are
+ * the same as in etcd's Go package `concurrency`, so users of that package and users of the `Lock` and `Election`
+ * services share one queue.
  *
- *   NAME/694d8257011f3310   created at revision 12   first
- *   NAME/694d8257011f3315   created at revision 15   waits until the one before it is deleted
+ *   NAME/694d8257011f3310   created at revision 12   holds the lock
+ *   NAME/694d8257011f3315   created at revision 15   waits until the key above is deleted
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -16,20 +17,23 @@ import { execute } from './kv/kv.ts';
 import { grant } from './leases.ts';
 import { readRange } from './kv/range.ts';
 
-/** In seconds: what a place lasts if its client has no lease. */
+/** TTL in seconds of the lease that is granted for a waiter's key if the client supplies no lease. */
 const LEASE_TTL = 60;
 
 export interface Place {
   readonly name: Bytes;
   readonly key: Bytes;
-  /** The revision that has created the key. */
+  /** The create revision of `key`, which determines the waiter's position in the queue. */
   readonly rev: number;
   readonly lease: bigint;
 }
 
 export type Found = Draft<MessageOf<typeof KeyValue>>;
 
-/** Joins the line. If the lease already has a place in it, returns that place and its stored value. */
+/**
+ * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists, returns its
+ * existing position and value.
+ */
 export async function enter(
   { name, lease: given, value }: { readonly name: Bytes; readonly lease: bigint; readonly value: Bytes },
   call: Call,
@@ -55,7 +59,7 @@ export async function enter(
   return { place, value: known?.value ?? value };
 }
 
-/** Resolves when the place is the first one. If it rejects, the place is given up. */
+/** Waits until the waiter's key (`place`) is first in the wait queue. On failure, deletes the key and rejects. */
 export async function untilFirst(place: Place, call: Call): Promise<Draft<RangeResponse>> {
   try {
     for (;;) {
@@ -71,12 +75,14 @@ export async function untilFirst(place: Place, call: Call): Promise<Draft<RangeR
   }
 }
 
-/** Returns the first place in the line, if there is one. */
+/**
+ * Reads the first key in the wait queue of the lock or election `name`. The response has no keys if the queue is empty.
+ */
 export async function firstOf(name: Bytes, call: Call): Promise<Draft<RangeResponse>> {
   return await inLine(name, { order: 'ASCEND', most: 1, newest: 0 }, call);
 }
 
-/** The keys of the line: from `NAME/` to `NAME0`. */
+/** Returns the key range of a wait queue: all keys with the prefix `NAME/`. (`0` is the character after `/`.) */
 export function rangeOfLine(name: Bytes): { readonly start: Bytes; readonly end: Bytes } {
   return { start: Buffer.concat([name, Buffer.from('/')]), end: Buffer.concat([name, Buffer.from('0')]) };
 }
@@ -84,7 +90,7 @@ export function rangeOfLine(name: Bytes): { readonly start: Bytes; readonly end:
 interface Part {
   readonly order: 'ASCEND' | 'DESCEND';
   readonly most: number;
-  /** Later places are left out; 0 for none. */
+  /** Keys that were created after this revision are left out; 0 means no limit. */
   readonly newest: number;
 }
 
@@ -102,12 +108,12 @@ async function untilDeleted(key: Bytes, from: number, call: Call): Promise<void>
     for await (const { type } of changes({ start: key, end: null }, from, call))
       if (type === 'delete') return;
   } catch (error) {
-    // Look at the line again.
+    // Ignore COMPACTED: the watch may have missed the deletion, but the caller then reads the wait queue again.
     if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
   }
 }
 
-/** Leaves the line. Does nothing if the place is no longer that of this client. */
+/** Leaves the wait queue by deleting the waiter's key. Does nothing unless the key's create revision is still `rev`. */
 export async function leave(
   { key, rev }: Pick<Place, 'key' | 'rev'>,
   call: Call,
@@ -125,7 +131,10 @@ export async function leave(
   );
 }
 
-/** The client may be gone, and its link closed. If this fails, the place lasts until the lease ends. */
+/**
+ * Deletes the waiter's key after a failed wait. Uses a new connection to the node, because the client's connection may
+ * be closed. If the delete fails, the key remains until its lease expires.
+ */
 async function leaveAfterwards(place: Place, call: Call): Promise<void> {
   const link = call.link.another();
   await leave(place, { ...call, link }).catch(() => {});

@@ -1,4 +1,4 @@
-/** `Lock.Lock` and `Lock.Unlock`. */
+/** Implements etcd's methods `Lock.Lock` and `Lock.Unlock`. */
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
 import type { Call } from '../contract/call.ts';

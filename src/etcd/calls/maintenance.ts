@@ -1,4 +1,4 @@
-/** The methods of the service `Maintenance`. */
+/** Implements etcd's `Maintenance` service. */
 import { createHash } from 'node:crypto';
 import { type Call, headerOf } from '../contract/call.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
@@ -11,7 +11,7 @@ import { Snapshot } from './kv/snapshot.ts';
 const ALL_KEYS = { start: Uint8Array.of(0), end: new Uint8Array(0) };
 const ALL_RECORDS = { most: Infinity, reverse: false, keysOnly: false, filter: undefined };
 
-/** Making a snapshot of a large state takes this long at most. */
+/** Timeout for creating a snapshot. It is long enough for a large store. */
 const SNAPSHOT_TIMEOUT_MS = 60_000;
 
 export async function status(
@@ -35,7 +35,7 @@ export async function status(
   };
 }
 
-/** Alarms begin and end by themselves. */
+/** Lists the alarms. Clients cannot raise or clear an alarm: in Quorate it lasts exactly as long as its cause. */
 export async function alarm(
   { action, alarm: kind }: MessageOf<typeof schema.AlarmRequest>,
   call: Call,
@@ -49,7 +49,7 @@ export async function alarm(
   return { header: headerOf(call, cluster), alarms: kind === 'CORRUPT' ? [] : alarms };
 }
 
-/** Nodes release the space of deleted data by themselves, so there is nothing left to do. */
+/** Succeeds without doing anything, because Quorate reclaims the space of deleted data automatically. */
 export async function defragment(
   _: unknown,
   call: Call,
@@ -58,7 +58,7 @@ export async function defragment(
   return {};
 }
 
-/** Returns a hash of all records at a revision, which is the same on every node. */
+/** Returns a hash of all records at a revision. Every node computes the same hash for the same revision. */
 export async function hashOfKeys(
   { revision }: MessageOf<typeof schema.HashKVRequest>,
   call: Call,
@@ -84,7 +84,7 @@ export async function hash(_: unknown, call: Call): Promise<Draft<MessageOf<type
   return { header, hash: value };
 }
 
-/** Sends a backup in Quorate's format. Its last 32 bytes are the SHA-256 of the rest, as in etcd's. */
+/** Streams a backup in Quorate's format. As in an etcd snapshot, the last 32 bytes are the SHA-256 of the rest. */
 export async function snapshot(
   send: (response: Draft<MessageOf<typeof schema.SnapshotResponse>>) => Promise<void>,
   call: Call,
@@ -92,7 +92,8 @@ export async function snapshot(
   const version = ETCD_VERSION.etcdserver;
   await call.actions().saveSnapshot(SNAPSHOT_TIMEOUT_MS, async (blob, remaining) => {
     await send({ blob, remaining_bytes: remaining, version });
-    // `send` also resolves if the client has gone. The snapshot must then not count as a backup.
+    // `send` resolves even if the client has disconnected. Throw in that case, so that the node does not record a
+    // successful backup.
     call.signal.throwIfAborted();
   });
 }

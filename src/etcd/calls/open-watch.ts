@@ -12,42 +12,44 @@ import { fromQuorate, GRPC } from '../contract/status.ts';
 import type { Failure } from './failure.ts';
 import { keyValue, RECORD_BYTES } from './kv/ranges.ts';
 
-/** What the node may send before the client has taken it. */
+/** The flow-control window of a watch: how many bytes of events the node may send ahead of the client's reading. */
 const WINDOW_BYTES = 512 * 1024;
-/** As in etcd. */
+/** Interval between progress notifications for a watch that requests them: 10 minutes, as in etcd. */
 const PROGRESS_MS = 600_000;
-/** In place of the number of a watch: there is none, or it is for all of the stream. */
+/**
+ * The `watch_id` of a response that belongs to no single watch: a refused creation, or progress of the whole stream.
+ */
 export const NO_WATCH = -1;
 
-/** The stream of a watch. */
+/** The interface through which a watch uses its gRPC stream, which it may share with other watches. */
 export interface WatchStream {
   readonly call: Call;
-  /** Resolves when the client has taken the response. Never rejects. */
+  /** Sends a response with `revision` in its header. Resolves when it has been written to the client. Never rejects. */
   send(revision: number, response: Draft<WatchResponse>): Promise<void>;
-  /** Ends the stream. The client then creates its watches again, at the next node. */
+  /** Fails the whole stream. The client then creates its watches again on another node. */
   readonly failure: Failure;
-  /** The node has ended the watch. */
+  /** Removes a watch from the stream. Called when the node has cancelled the watch with an error. */
   ended(watch: OpenWatch): void;
 }
 
 /**
- * One watch of a stream. A client that loses its connection continues after the revision in the header of the last
- * response. So this is never higher than what the client was sent.
+ * One watch in a `Watch.Watch` stream. After a reconnect, a client resumes from the revision in the last response
+ * header that it received. A header's revision must therefore never be ahead of the events that were sent.
  */
 export class OpenWatch {
   readonly id: number;
   readonly #request: WatchCreateRequest;
   readonly #stream: WatchStream;
-  /** The number of the watch in the link. */
+  /** The id of this watch on the connection to the node. The etcd client uses a different id, `id`. */
   #number = 0;
   #created: (() => void) | null = null;
   #revision = 0;
   #eventRevision = 0;
-  /** Called when the client has got all events so far, or the watch has ended. */
+  /** The pending `caughtUp` calls. They resolve when all events so far have been sent, or when the watch ends. */
   #asking: (() => void)[] = [];
-  /** What the client has taken since the last credit. */
+  /** Bytes of events that have been consumed, but not yet returned to the node as flow-control credit. */
   #takenBytes = 0;
-  /** The parts of a revision that is not complete. */
+  /** Events that are buffered until the node has sent the remaining events of the same revision. */
   #parts: Draft<MessageOf<typeof Event>>[] = [];
   #release: (() => void)[] = [];
 
@@ -57,12 +59,12 @@ export class OpenWatch {
     this.#stream = stream;
   }
 
-  /** All events up to this revision were sent. */
+  /** The revision up to which all events have been sent to the client. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** The revision of the last events. */
+  /** The revision of the most recent events that this watch has delivered. */
   get eventRevision(): number {
     return this.#eventRevision;
   }
@@ -71,7 +73,7 @@ export class OpenWatch {
     return this.#created === null;
   }
 
-  /** Resolves when the client was sent all events so far. */
+  /** Asks the node for the watch's progress. Resolves when all events so far have been sent to the client. */
   async caughtUp(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#asking.push(resolve);
@@ -86,7 +88,7 @@ export class OpenWatch {
     return asking.length > 0;
   }
 
-  /** Resolves when the client has its answer. */
+  /** Creates the watch on the node. Resolves when the `created` response, or a refusal, is queued for the client. */
   async open(range: KeyRange, from: number): Promise<void> {
     const { filters, prev_kv: previous, progress_notify: wantsProgress } = this.#request;
     await new Promise<void>((resolve) => {
@@ -123,7 +125,7 @@ export class OpenWatch {
     }
   }
 
-  /** The first progress says that the watch exists. */
+  /** Handles a progress message from the node. The first such message confirms that the watch was created. */
   #progressed(revision: number): void {
     this.#revision = revision;
     if (this.#created !== null) this.#answer(revision, { watch_id: this.id, created: true });
@@ -147,7 +149,10 @@ export class OpenWatch {
     void this.#stream.send(revision, response).then(() => this.#taken(bytes));
   }
 
-  /** Buffers a part of a revision. Its credit is returned at once, or the node would never send the rest. */
+  /**
+   * Buffers events until the rest of their revision arrives. Their bytes are returned as flow-control credit at once,
+   * because otherwise the node might never send the rest.
+   */
   #keepPart(events: readonly WatchEvent[], bytes: number): void {
     for (const event of events) this.#parts.push(eventOf(event));
     this.#release.push(this.#stream.call.link.socket.gather(bytes + RECORD_BYTES * events.length));
@@ -160,7 +165,10 @@ export class OpenWatch {
     this.#parts = [];
   }
 
-  /** Gives the credit back in larger amounts, because most events are small. */
+  /**
+   * Records that `bytes` of events were consumed. Flow-control credit is returned to the node only once it adds up to
+   * half a window, because most events are small.
+   */
   #taken(bytes: number): void {
     this.#takenBytes += bytes;
     if (this.#takenBytes < WINDOW_BYTES / 2) return;
@@ -174,7 +182,7 @@ export class OpenWatch {
     const { code, message: text } = fromQuorate(error);
     if (code === GRPC.UNAVAILABLE) return this.#stream.failure.with(error);
     this.#stream.ended(this);
-    // Clients recognize the text that Go's library writes.
+    // Format a permission error as Go's gRPC library does, because clients match on that exact text.
     const message =
       code === GRPC.PERMISSION_DENIED ? `rpc error: code = PermissionDenied desc = ${text}` : text;
     const { floor } = error.details;
@@ -195,7 +203,10 @@ export function refusal(reason: string): Draft<WatchResponse> {
   return { watch_id: NO_WATCH, created: true, canceled: true, cancel_reason: reason };
 }
 
-/** With both filters there are no events at all. */
+/**
+ * Converts etcd's event filters to Quorate's. Only the first filter is converted: if a request has both NOPUT and
+ * NODELETE, `OpenWatch` drops all events itself.
+ */
 function filterOf([first]: WatchCreateRequest['filters']): WatchFilter {
   if (first === undefined) return 'all';
   return first === 'NOPUT' ? 'deletes' : 'puts';

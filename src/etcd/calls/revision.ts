@@ -6,7 +6,7 @@ export async function currentRevision(call: Call): Promise<number> {
   return await revisionAt('linearizable', call);
 }
 
-/** Returns the revision of the node's own state. */
+/** Returns the latest revision that this node has applied, which may be behind the leader's. */
 export async function localRevision(call: Call): Promise<number> {
   return await revisionAt('local', call);
 }

@@ -1,4 +1,4 @@
-/** `Watch.Watch`: any number of watches in one stream. */
+/** Implements etcd's method `Watch.Watch`, which multiplexes any number of watches over one stream. */
 import { setTimeout } from 'node:timers/promises';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Draft } from '../protobuf/message.ts';
@@ -20,7 +20,7 @@ export async function watch(requests: AsyncIterable<WatchRequest>, send: Send, c
   const watches = new Watches(send, call);
   try {
     await Promise.race([watches.receive(requests), watches.failure.promise]);
-    // The client has no more requests, but still waits for events.
+    // The client has closed its side of the stream. Keep sending events until it cancels the call.
     await Promise.race([aborted(call.signal), watches.failure.promise]);
   } catch (error) {
     if (call.requiresLeader || !QuorateError.is(error) || error.code !== 'NO_QUORUM') throw error;
@@ -38,9 +38,9 @@ async function aborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Requests of a stream that are received before the first of them is served. */
+/** Maximum number of requests in one stream that have been read but not yet processed. */
 const WAITING_MAX = 64;
-/** The smallest key. */
+/** The smallest possible key. It replaces an empty start key in a watch request. */
 const FIRST_KEY = Uint8Array.of(0);
 
 /** The watches of one stream. */
@@ -50,11 +50,11 @@ class Watches implements WatchStream {
   readonly #open = new Map<number, OpenWatch>();
   #nextId = 0;
   #isClosed = false;
-  /** Resolves when all creations so far are answered. */
+  /** Resolves when all create requests so far have been answered. */
   #answered: Promise<unknown> = Promise.resolve();
-  /** The node cannot continue. */
+  /** Fails the whole stream when this node can no longer serve it. */
   readonly failure = new Failure();
-  /** A request for progress that is not answered yet. */
+  /** True while a progress request from the client is waiting for its response. */
   #isAsked = false;
   #progress = 0;
 
@@ -67,7 +67,8 @@ class Watches implements WatchStream {
     let last = Promise.resolve();
     let waiting = 0;
     for await (const request of requests) {
-      // The reads of many requests run side by side.
+      // A watch without a start revision needs the current revision. Start that read now, so that the reads for many
+      // requests run concurrently.
       const now = request.create_request?.start_revision === 0 ? currentRevision(this.call) : null;
       now?.catch(() => {});
       waiting += 1;
@@ -109,8 +110,8 @@ class Watches implements WatchStream {
   }
 
   /**
-   * Clients match the answers to their requests by the order. The node keeps it, so the next request need not wait for
-   * the answer.
+   * Creates a watch without waiting for the node's answer. Clients match create responses to their requests by order.
+   * That order is preserved, because the node answers watch requests in the order in which it receives them.
    */
   async #create(request: WatchCreateRequest, now: Promise<number> | null): Promise<void> {
     const { key, range_end: end, start_revision: start, watch_id: wantedId } = request;
@@ -120,14 +121,14 @@ class Watches implements WatchStream {
     if (wantedId !== 0 && this.#open.has(wantedId))
       return await this.#refuse('mvcc: duplicate watch ID provided on the WatchStream');
     const from = now === null ? start : (await now) + 1;
-    // The stream may have ended while this request waited, and then nothing would cancel the watch.
+    // Do not create the watch if the stream closed during the `await` above, because nothing would cancel it.
     if (this.#isClosed) return;
     const created = new OpenWatch(wantedId === 0 ? this.#freeId() : wantedId, request, this);
     this.#open.set(created.id, created);
     this.#answered = Promise.all([this.#answered, created.open(range, from)]);
   }
 
-  /** Requests for progress that arrive while one is pending share its answer. */
+  /** Handles a progress request. Requests that arrive while another is pending share a single response. */
   async #askProgress(): Promise<void> {
     await this.#answered;
     if (this.#isAsked) return;
@@ -140,8 +141,8 @@ class Watches implements WatchStream {
   }
 
   /**
-   * The answer promises every watch of the stream that it has got all events up to a revision. It must not be below one
-   * that the client knows.
+   * Sends a progress response, which promises that every watch in the stream has received all events up to its
+   * revision. Retries until that revision is at least as high as all events and progress responses sent before.
    */
   async #tellProgress(): Promise<void> {
     while (!this.call.signal.aborted) {
@@ -168,7 +169,7 @@ class Watches implements WatchStream {
     return this.#nextId - 1;
   }
 
-  /** A watch that does not exist gets no answer. */
+  /** Cancels a watch. If no watch has this id, no response is sent. */
   async #cancel(id: number): Promise<void> {
     await this.#answered;
     const found = this.#open.get(id);

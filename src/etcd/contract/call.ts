@@ -1,4 +1,4 @@
-/** What a call of an etcd client gets, over gRPC or as JSON. */
+/** The context that the handler of an etcd method receives for each call, whether over gRPC or JSON. */
 import type { Draft } from '../protobuf/message.ts';
 import type { ResponseHeader } from '../schema/kv.ts';
 import type { NodeLink } from '../link/node-link.ts';
@@ -6,18 +6,18 @@ import type { ClusterActions, EtcdNode } from './node.ts';
 
 export interface Call {
   readonly node: EtcdNode;
-  /** The caller's connection to the node. */
+  /** The in-process connection over which this client's reads, writes and watches are sent to the node. */
   readonly link: NodeLink;
   readonly actions: () => ClusterActions;
-  /** The client wants an error as soon as the node has no leader. */
+  /** True if the client wants the call to fail as soon as the node has no leader (etcd's `hasleader` metadata). */
   readonly requiresLeader: boolean;
-  /** In milliseconds: how long the node may take. */
+  /** The timeout, in milliseconds, of each request that this call sends to the node. */
   readonly timeoutMs: number;
-  /** Aborted when the client no longer waits. */
+  /** Aborts when the call is over: it has completed, or the client has cancelled it or disconnected. */
   readonly signal: AbortSignal;
 }
 
-/** Identifies the answering node, and the state that it answered from. */
+/** Builds etcd's response header: the cluster id, this node's member id, the revision and the Raft term. */
 export function headerOf(
   { node }: Pick<Call, 'node'>,
   { revision, term }: { readonly revision: number; readonly term: number },

@@ -1,13 +1,13 @@
-/** What the adapter needs of its node. */
+/** The interfaces that a Quorate node provides to the etcd adapter. */
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { FrameSocket } from '../../transport/index.ts';
 import type { EtcdError } from './status.ts';
 
 export interface EtcdNode {
-  /** The numbers by which etcd's clients know the cluster and this node. They never change, and are not 0. */
+  /** Returns the numeric cluster id and member id that etcd clients see. They never change and are never 0. */
   identity(): { readonly clusterId: bigint; readonly memberId: bigint };
   cluster(): EtcdCluster;
-  /** Returns the number that a node with this name has, or will have. */
+  /** Returns the numeric etcd member id for a node name. The node does not have to be a member yet. */
   memberNumber(name: string): bigint;
   /** Whether clients need a certificate or an access token. */
   readonly needsCredentials: boolean;
@@ -17,65 +17,68 @@ export interface EtcdNode {
 export interface EtcdCluster {
   readonly term: number;
   readonly revision: number;
-  /** The names of members have at least one character. */
+  /** The members of the cluster. Their names are never empty. */
   readonly members: readonly EtcdMember[];
-  /** The number of the leader; 0 if there is none. */
+  /** The leader's member id; 0 if there is no leader. */
   readonly leader: bigint;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The size of all values, present and past. */
+  /** The total size of all stored values, including those of earlier revisions. */
   readonly valueBytes: number;
   /** Why the node does not serve; null if it does. */
   readonly notReady: string | null;
-  /** Members without room for more data, while writes are refused for that reason. */
+  /** The ids of the members that are out of space. Empty unless writes are being refused for lack of space. */
   readonly full: readonly bigint[];
 }
 
 export interface EtcdMember {
   readonly id: bigint;
   readonly name: string;
-  /** Empty if it is unknown. */
+  /** The URL at which other nodes connect to this member. Empty if it is unknown. */
   readonly peerUrl: string;
-  /** Where clients connect, for gRPC and JSON. Empty if it is unknown. */
+  /** The URL at which gRPC and JSON clients connect to this member. Empty if it is unknown. */
   readonly clientUrl: string;
   readonly isLearner: boolean;
 }
 
 /**
- * Actions on the node or the cluster. Refusals and changes are recorded in the audit trail. All but `logIn` need a
- * right of the caller, and throw or reject with a `QuorateError`.
+ * Administrative actions on the node or the cluster. Changes and denied attempts are recorded in the audit trail. Every
+ * method except `logIn` checks the client's permissions, and reports failure with a `QuorateError`.
  */
 export interface ClusterActions {
-  /** Returns true if the access token has this name. */
+  /** Returns true if `token` is a valid access token that was issued under `name`. */
   logIn(name: string, token: string): boolean;
-  /** Throws if the caller may not see the state of the node. */
+  /** Throws unless the client has permission to read the node's status. */
   observe(method: string): void;
-  /** Throws if the caller lacks the right `all`. Called first, so that no other error hides a refusal. */
+  /**
+   * Throws unless the client has the administrator permission, `all`. Handlers call this before any other check, so
+   * that an unauthorized client always gets a permission error.
+   */
   administer(operation: 'compact' | 'members' | 'transfer'): void;
   /** `transfer`, `addMember` and `removeMember` work only on the leader. */
   transfer(to: string): Promise<void>;
   addMember(name: string): Promise<void>;
   removeMember(name: string): Promise<void>;
-  /** Passes a backup in pieces to `send`, with the number of bytes that follow. */
+  /** Creates a backup and passes it to `send` in chunks, each with the number of bytes that remain after it. */
   saveSnapshot(
     timeoutMs: number,
     send: (piece: Uint8Array, bytesLeft: number) => Promise<void>,
   ): Promise<void>;
 }
 
-/** The sender of a call, as for every other request. */
+/** The client that sent a call. It is identified in the same way as a client of Quorate's own API. */
 export interface Sender {
   readonly caller: string;
   readonly address: string;
-  /** Makes the socket a client connection of this sender to the node. */
+  /** Registers `socket` with the node as a client connection that has this sender's identity. */
   readonly connect: (socket: FrameSocket) => void;
   readonly actions: () => ClusterActions;
   /**
-   * For a call that may last longer than the sender's credentials. `end` is called when they are no longer valid. Returns
-   * a function for the regular end of the call. Missing if the node closes the connection itself.
+   * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a function
+   * that stops watching. Undefined if the node itself closes the connection when the credentials become invalid.
    */
   readonly follow?: (end: () => void) => () => void;
 }
 
-/** Determines the sender of a call from its headers, or refuses it. */
+/** Authenticates a call from its headers. Returns the sender, or the error with which to refuse the call. */
 export type Admit = (headers: IncomingHttpHeaders) => Sender | EtcdError;

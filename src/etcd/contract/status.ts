@@ -1,8 +1,8 @@
-/** The errors of etcd: gRPC codes, and the exact sentences by which clients recognize them. */
+/** etcd's errors: their gRPC status codes, and the exact messages by which clients recognize them. */
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { TooManyFields } from '../protobuf/wire.ts';
 
-/** https://grpc.io/docs/guides/status-codes */
+/** The gRPC status codes (https://grpc.io/docs/guides/status-codes). */
 export const GRPC = {
   OK: 0,
   CANCELLED: 1,
@@ -34,7 +34,7 @@ export class EtcdError extends Error {
 const { INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, RESOURCE_EXHAUSTED, FAILED_PRECONDITION, UNAVAILABLE } =
   GRPC;
 
-/** Errors that etcd's clients know. */
+/** The status code and message of each error that etcd clients recognize. */
 export const ETCD = {
   emptyKey: [INVALID_ARGUMENT, 'etcdserver: key is not provided'],
   keyNotFound: [INVALID_ARGUMENT, 'etcdserver: key not found'],
@@ -62,7 +62,7 @@ export const ETCD = {
     FAILED_PRECONDITION,
     'etcdserver: re-configuration failed due to not enough started members',
   ],
-  /** With this text, Go's clients send a change to the next node. */
+  /** This exact message makes etcd's Go client retry a write on another node. It does not retry most other errors. */
   askNextNode: [UNAVAILABLE, 'there is no connection available'],
   memberNotFound: [NOT_FOUND, 'etcdserver: member not found'],
   noSpace: [RESOURCE_EXHAUSTED, 'etcdserver: mvcc: database space exceeded'],
@@ -83,13 +83,14 @@ export function etcdError(name: keyof typeof ETCD): EtcdError {
   return new EtcdError(code, message);
 }
 
-/** Returns etcd's error for one of the node. Where etcd has none, the message is that of the node. */
+/** Converts any error to the matching etcd error. If etcd has no equivalent, the original message is kept. */
 export function fromQuorate(error: unknown): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof TooManyFields) return etcdError('requestTooLarge');
   if (!QuorateError.is(error))
     return new EtcdError(GRPC.INTERNAL, error instanceof Error ? error.message : String(error));
-  // Clients repeat a write that was UNAVAILABLE, unless the text says that it may have taken effect.
+  // Report an unknown outcome as one of etcd's timeout errors, which tell clients that the write may have been applied.
+  // Clients may retry a write after other UNAVAILABLE errors.
   if (error.outcome === 'unknown' && error.code !== 'INTERNAL')
     return etcdError(error.code === 'TIMEOUT' ? 'timeout' : 'timeoutByLeader');
   const known = KNOWN[error.code];
@@ -97,7 +98,7 @@ export function fromQuorate(error: unknown): EtcdError {
 }
 
 const KNOWN: Partial<Record<ErrorCode, keyof typeof ETCD>> = {
-  // A put that keeps the value or the lease of a key needs the key.
+  // A put with `ignore_value` or `ignore_lease` fails with CONFLICT if the key does not exist.
   CONFLICT: 'keyNotFound',
   COMPACTED: 'compacted',
   FUTURE_REVISION: 'futureRevision',

@@ -1,5 +1,6 @@
 /**
- * The version of etcd whose API the adapter has. Clients choose paths and features by it: those of Kubernetes ask for
- * the progress of watches from 3.5.13 on. Each part is a number, because Patroni reads it as such.
+ * The etcd version that the adapter reports. Clients use it to choose URL paths and features: for example, Kubernetes
+ * requests watch progress only from version 3.5.13 on. The version must have no suffix, because Patroni parses each
+ * part as a number.
  */
 export const ETCD_VERSION = { etcdserver: '3.5.13', etcdcluster: '3.5.0' } as const;

@@ -1,25 +1,28 @@
-/** The body of a request: one JSON object after another. */
+/** Parses a request body that consists of a sequence of JSON objects. */
 import { etcdError } from '../contract/status.ts';
 import { DEPTH_MAX, FIELDS_MAX, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 
 const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA] = Buffer.from('"\\[]{},');
-/** Whole numbers of 16 digits or more may not be exact in `JSON.parse`. Ids of leases are such numbers. */
+/** Matches an integer of 16 or more digits, such as a lease id. `JSON.parse` may round such integers. */
 const LONG_NUMBER = /^-?\d{16,}$/u;
 const HAS_LONG_NUMBER = /[\s:[,]-?\d{16}/u;
-/** Matches each token completely, so that no character is read twice. */
+/** Matches a whole JSON string or number. Matching whole tokens skips digits in strings, and keeps the scan linear. */
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/gsu;
 
 interface Bounds {
-  /** The largest size of an object. */
+  /** The maximum size of one JSON object. */
   readonly bytesMax: number;
-  /** Is called with the size of the incomplete object. */
+  /** Called with the number of bytes that are buffered for an incomplete object, for memory accounting. */
   readonly held: (bytes: number) => void;
-  /** Resolves when the next chunk of the body may be read. */
+  /** Awaited before each chunk of the body is parsed, so that other work on the event loop can run first. */
   readonly turn: () => Promise<void>;
 }
 
-/** Returns each object when it is complete. Throws `MalformedMessage`, `TooManyFields` or `EtcdError`. */
+/**
+ * Yields each JSON object in `body` as soon as it is complete. Throws `MalformedMessage`, `TooManyFields` or
+ * `EtcdError`.
+ */
 export async function* jsonMessagesIn(
   body: AsyncIterable<unknown>,
   { bytesMax, held, turn }: Bounds,
@@ -38,14 +41,14 @@ export async function* jsonMessagesIn(
   if (message.length > 0) throw new MalformedMessage('unexpected EOF');
 }
 
-/** Finds the end of each object by its brackets. */
+/** Splits a byte stream into JSON objects by tracking the nesting depth of brackets. */
 class Collector {
   readonly #bytesMax: number;
   #buffer = Buffer.alloc(0);
-  /** The length of the incomplete object. */
+  /** The number of bytes that are buffered for the current, incomplete object. */
   length = 0;
   #depth = 0;
-  /** The brackets and commas of the incomplete object, which are about as many as its fields. */
+  /** Estimated number of fields in the current object: the count of its opening brackets and commas. */
   #fields = 0;
   #isText = false;
   #isEscaped = false;
@@ -109,7 +112,7 @@ function isSpace(byte: number): boolean {
   return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }
 
-/** Returns long numbers as strings, because they would lose their last digits. */
+/** Parses JSON. Integers of 16 or more digits are returned as strings, because `JSON.parse` may round them. */
 function parse(text: string): Json {
   const exact = HAS_LONG_NUMBER.test(text)
     ? text.replaceAll(STRING_OR_NUMBER, (token) => (LONG_NUMBER.test(token) ? `"${token}"` : token))

@@ -1,4 +1,4 @@
-/** The JSON gateway of etcd: each method is a path, and messages are JSON. */
+/** etcd's JSON gateway: each gRPC method has a URL path, and its requests and responses are sent as JSON. */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Call } from '../contract/call.ts';
 import { EtcdError, fromQuorate, GRPC } from '../contract/status.ts';
@@ -44,7 +44,7 @@ export async function serveJson(
     if (method.kind === 'unary') {
       const { value, done } = await requests.next();
       await requests.return(undefined);
-      // An empty body is an empty message.
+      // Treat an empty body as a request with no fields set.
       const answer = await method.answer(JSON_FORMAT, done === true ? {} : value, call);
       return end(response, 200, answer, call);
     }
@@ -60,31 +60,31 @@ export async function serveJson(
   } catch (error) {
     fail(response, error instanceof MalformedMessage ? malformed(error, method) : fromQuorate(error), call);
   } finally {
-    // The next request follows the rest of the body on this connection.
+    // Discard any unread part of the body, so that the next request on this connection can be read.
     request.resume();
   }
 }
 
-/** Ends the limit for the silence of a connection, because a watch sends nothing while nothing happens. */
+/** Disables the connection's idle timeout, because a watch may send nothing for a long time. */
 function stayOpen(request: IncomingMessage): void {
   const { socket } = request;
-  // The listener sets its own timeout when the body ends, so the timeout is cleared after that.
+  // The HTTP listener sets a new timeout when the request body ends, so clear the timeout only after that.
   if (request.complete) socket.setTimeout(0);
   else request.once('end', () => socket.setTimeout(0));
 }
 
-/** For a call that is refused before its method is known. */
+/** Sends a plain-text HTTP error for a request that matches no etcd method. */
 export function refuseJson(response: ServerResponse, status: number, message: string): void {
   response.writeHead(status, { ...HEADERS, 'content-type': 'text/plain; charset=utf-8' });
   response.end(message);
 }
 
-/** Bytes are base64 in JSON, and names of fields take some room. */
+/** Returns the size limit for a JSON request, which allows for base64 encoding and for field names. */
 function jsonBytesMax(requestBytesMax: number): number {
   return Math.ceil((requestBytesMax * 4) / 3) + 64 * 1024;
 }
 
-/** As in etcd, where the two kinds of calls differ. */
+/** Returns the error for a malformed request. As in etcd, unary and streaming calls use different status codes. */
 function malformed({ message }: MalformedMessage, { kind }: Method): EtcdError {
   return new EtcdError(kind === 'unary' ? GRPC.INVALID_ARGUMENT : GRPC.UNKNOWN, message);
 }
@@ -109,18 +109,18 @@ function end(response: ServerResponse, status: number, parts: Parts, { link }: C
   response.end();
 }
 
-/** Resolves when the client has taken the message. */
+/** Writes one message of a streaming response. Resolves when it has been written to the client. */
 async function write(response: ServerResponse, parts: Parts, { link }: Call): Promise<void> {
   if (response.destroyed) return;
   if (!response.headersSent) response.writeHead(200, HEADERS);
-  // Some clients parse each chunk of the body by itself, so a message is one chunk unless it is very long.
+  // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
   await link.socket.writeTo(response, lengthOf(parts) <= CHUNK_BYTES_MAX ? [Buffer.concat(parts)] : parts);
 }
 
-/** Copying this many bytes takes some 10 ms. */
+/** The largest message that is copied into a single HTTP chunk. Copying this many bytes takes about 10 ms. */
 const CHUNK_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The statuses of etcd 3.4. Codes that are not listed have the status 500. */
+/** The HTTP status for each gRPC status code, as in etcd 3.4. Codes that are not listed map to 500. */
 const HTTP_STATUS: Readonly<Record<number, number>> = {
   [GRPC.CANCELLED]: 408,
   [GRPC.INVALID_ARGUMENT]: 400,

@@ -1,22 +1,27 @@
 /**
- * etcdctl 3.4 sends a whole URL as `:authority` in its commands for single nodes (`endpoint status`, `move-leader`).
- * HTTP/2 in Node.js refuses the slashes, and has no option to accept them. So they are replaced by hyphens before it
- * reads them. In the Huffman code of HPACK (RFC 7541, appendix B) both characters have six bits, so no length changes.
- * A client sends the text only in its first call, and refers to it by an index from then on.
+ * Works around an invalid header from etcdctl 3.4. In commands for a single node (`endpoint status`, `move-leader`), it
+ * sends a whole URL as `:authority`. Node.js rejects the slashes in that URL and has no option to accept them.
+ *
+ * This file replaces the slashes with hyphens before Node.js parses the header. Both characters take six bits in
+ * HPACK's Huffman code (RFC 7541, appendix B), so no length changes. Only the first call on a connection needs the fix,
+ * because later calls refer to the header by its index in the HPACK table.
  */
 
-/** Begins a literal field with the name `:authority` that is added to the table (RFC 7541, section 6.2.1). */
+/** The first byte of an HPACK literal `:authority` header with incremental indexing (RFC 7541, section 6.2.1). */
 const AUTHORITY_FIELD = 0x41;
-/** Set in the length of a text that is in the Huffman code. */
+/** The bit in the length byte of an HPACK string that marks the string as Huffman-coded. */
 const HUFFMAN = 0x80;
-/** `http:` and `https:`, `//` and `--` in the Huffman code. */
+/** HPACK Huffman codes: `SCHEMES` has `http:` and `https:`, `SLASHES` is `//`, and `HYPHENS` is `--`. */
 const SCHEMES = ['10011101001010011010111011100', '1001110100101001101011010001011100'];
 const SLASHES = '011000011000';
 const HYPHENS = '010110010110';
-/** Enough for `https://`. */
+/** How many bytes of the header value are examined. They are enough for the Huffman code of `https://`. */
 const PREFIX_BYTES = 6;
 
-/** Changes the payload of a HEADERS frame in place, if its authority begins with `http://` or `https://`. */
+/**
+ * If the `:authority` in a HEADERS frame begins with `http://` or `https://`, replaces the two slashes with hyphens, so
+ * that Node.js accepts the header. Modifies `headers` in place.
+ */
 export function hideSlashes(headers: Buffer): void {
   for (let at = 2; at + PREFIX_BYTES <= headers.length; at += 1) {
     if (headers[at - 2] !== AUTHORITY_FIELD || headers.readUInt8(at - 1) < HUFFMAN) continue;
@@ -32,7 +37,7 @@ export function hideSlashes(headers: Buffer): void {
   }
 }
 
-/** Returns the host and port of an authority, without the scheme that `hideSlashes` has left in it. */
+/** Removes the prefix `http:--` or `https:--` that `hideSlashes` leaves in an `:authority` header. */
 export function withoutScheme(authority: string): string {
   return authority.replace(/^https?:--/u, '');
 }

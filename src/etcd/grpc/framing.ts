@@ -1,30 +1,39 @@
-/** Messages in an HTTP/2 stream: a flag for compression, the length in four bytes, and the message. */
+/** gRPC message framing. Each message in an HTTP/2 stream is prefixed by a compression flag and a four-byte length. */
 import type { Readable } from 'node:stream';
 import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
 
 export const PREFIX_BYTES = 5;
-/** As in etcd: a little too large a request is refused with its own error, and a larger one with that of gRPC. */
+/**
+ * Determines which error an oversized request gets, as in etcd. A request that exceeds the size limit by at most this
+ * much gets etcd's "request is too large". A larger request gets gRPC's RESOURCE_EXHAUSTED.
+ */
 const OVERHEAD_BYTES = 512 * 1024;
 
-/** Writes the length of a message into the prefix with which `data` begins. By default the rest of `data` is the message. */
+/**
+ * Writes the message length into the five-byte gRPC prefix at the start of `data`, and returns `data`. `messageBytes`
+ * defaults to the length of `data` after the prefix.
+ */
 export function withPrefix(data: Uint8Array, messageBytes: number = data.length - PREFIX_BYTES): Uint8Array {
   new DataView(data.buffer, data.byteOffset).setUint32(1, messageBytes);
   return data;
 }
 
-/** The most bytes of messages that may wait in one stream behind the largest one. Copying them takes some 10 ms. */
+/**
+ * How many bytes one stream may buffer in addition to a message of the maximum size. Copying this many bytes takes
+ * about 10 ms.
+ */
 const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Collects the chunks of a stream, and returns the messages in them. Chunks are copied into one buffer: in a list, each
- * chunk of one byte would keep a whole packet in memory.
+ * Reassembles gRPC messages from the chunks of a stream. Chunks are copied into one buffer instead of being kept in a
+ * list, because even a one-byte chunk would keep its whole network packet in memory.
  */
 class Messages {
   readonly #bytesMax: number;
-  /** Begins with the bytes that were not returned yet. The rest is free. */
+  /** The first `length` bytes are received data that `next` has not returned yet. The rest is free space. */
   #buffer: Uint8Array = NO_BYTES;
-  /** The number of bytes that were not returned yet. */
+  /** The number of buffered bytes that `next` has not returned yet. */
   length = 0;
   #isOverfull = false;
 
@@ -49,7 +58,10 @@ class Messages {
     this.length = length;
   }
 
-  /** Returns null if no further message is complete. Throws `EtcdError`. */
+  /**
+   * Returns the next complete message, or null if there is none yet. Throws `EtcdError` if a message is compressed or
+   * too large, or if too much is buffered.
+   */
   next(): Uint8Array | null {
     if (this.#isOverfull) throw etcdError('tooManyRequests');
     if (this.length < PREFIX_BYTES) return null;
@@ -61,13 +73,13 @@ class Messages {
     return message;
   }
 
-  /** Throws `EtcdError`. */
+  /** Called when the stream ends. Throws `EtcdError` if it ended in the middle of a message. */
   end(): void {
     if (this.length > 0) throw new EtcdError(GRPC.INTERNAL, 'the request ends within a message');
   }
 }
 
-/** Reports how many received bytes are still buffered. */
+/** A callback that is given the number of bytes currently buffered, for memory accounting. */
 type Held = (bytes: number) => void;
 
 /** Returns the messages of a request as they arrive. Throws `EtcdError`. */
@@ -79,7 +91,8 @@ export async function* messagesIn(
   const messages = new Messages(bytesMax);
   let isEnded = false;
   let wake: (() => void) | null = null;
-  // The stream never pauses, because what waits in it would not be counted.
+  // Buffer all data here instead of pausing the stream. Data inside a paused stream would not count against the
+  // client's memory limit.
   stream.on('data', (chunk) => {
     if (isEnded) return;
     messages.push(bytesIn(chunk));
@@ -113,8 +126,8 @@ export async function* messagesIn(
 }
 
 /**
- * Returns the only message of a request. Events cost less than an iterator, for which most calls are too short. `hold`
- * is called if the message arrives in several parts.
+ * Reads the single message of a unary call. It uses stream events, because an async iterator is too expensive for such
+ * short calls. If the message arrives in several chunks, `hold` is called to start counting the buffered bytes.
  */
 export async function messageIn(stream: Readable, bytesMax: number, hold: () => Held): Promise<Uint8Array> {
   const messages = new Messages(bytesMax);

@@ -1,19 +1,26 @@
 /**
- * The socket that HTTP/2 reads from. Given the real one, Node.js would read everything that has arrived on all
- * connections in one turn, and a mebibyte can contain 30,000 calls. This one passes on small pieces, each in its turn.
+ * Wraps a socket and passes its data to the HTTP/2 server in small pieces, letting other work run in between. With the
+ * raw socket, Node.js would parse all received data of all connections in one event-loop turn, and one MiB can contain
+ * 30,000 calls.
  */
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { hideSlashes } from './authority.ts';
 
-/** A piece ends with the frame that reaches one of these limits. A call has two frames or more. */
+/**
+ * Limits for one piece of data that is passed to the HTTP/2 server. The piece ends with the frame that reaches either
+ * limit. A gRPC call has at least two frames.
+ */
 const PIECE_FRAMES = 16;
 const PIECE_BYTES = 16 * 1024;
 
-/** Up to this many unsent bytes, a write is reported as done at once. Beyond that, HTTP/2 waits for the socket. */
+/**
+ * While the socket has at most this many unsent bytes, writes are reported as complete immediately. Above that, the
+ * HTTP/2 server has to wait for the socket.
+ */
 const HELD_BYTES_MAX = 32 * 1024;
 
-/** From RFC 9113, sections 3.4, 4.1, 4.2 and 6.2. */
+/** Constants of the HTTP/2 wire format (RFC 9113, sections 3.4, 4.1, 4.2 and 6.2). */
 const PREFACE_BYTES = 24;
 const FRAME_HEADER_BYTES = 9;
 const FRAME_BYTES_MAX = 16 * 1024;
@@ -22,14 +29,17 @@ const HEADERS_FRAME = 1;
 export class PacedSocket extends Duplex {
   readonly #socket: Socket;
   readonly #turn: () => Promise<void>;
-  /** The bytes until the next frame begins. */
+  /** The number of bytes to pass on before the next frame header. Initially this is the connection preface. */
   #restBytes = PREFACE_BYTES;
   #hasSeenCall = false;
-  /** The bytes that were received and not passed on yet. The socket is paused while they are more than a frame. */
+  /**
+   * Received bytes that have not been passed to the HTTP/2 server yet. The socket is paused while they exceed the
+   * maximum frame size.
+   */
   #received: Buffer = Buffer.alloc(0);
   #isWanted = false;
 
-  /** `turn` resolves when the next piece may be passed on. */
+  /** `turn` is awaited before each piece of data is passed to the HTTP/2 server, so that other work can run first. */
   constructor(socket: Socket, turn: () => Promise<void>) {
     super({ readableHighWaterMark: 1 });
     this.#socket = socket;
@@ -56,7 +66,7 @@ export class PacedSocket extends Duplex {
     void this.#turn().then(() => this.push(piece));
   }
 
-  /** Returns no bytes if more must arrive first. */
+  /** Removes and returns the next few frames of the received data. Returns an empty buffer if more data is needed. */
   #takePiece(): Buffer {
     const received = this.#received;
     let end = this.#restBytes;
@@ -64,7 +74,8 @@ export class PacedSocket extends Duplex {
       if (end + FRAME_HEADER_BYTES > received.length) break;
       const payloadBytes = received.readUIntBE(end, 3);
       const payloadAt = end + FRAME_HEADER_BYTES;
-      // HTTP/2 closes the connection when it sees the header of a larger frame.
+      // Fix the `:authority` header in the first HEADERS frame. An oversized frame is not buffered for this, because
+      // the HTTP/2 server closes the connection as soon as it sees the frame's length.
       if (!this.#hasSeenCall && received[end + 3] === HEADERS_FRAME && payloadBytes <= FRAME_BYTES_MAX) {
         if (payloadAt + payloadBytes > received.length) break;
         hideSlashes(received.subarray(payloadAt, payloadAt + payloadBytes));
@@ -79,8 +90,8 @@ export class PacedSocket extends Duplex {
   }
 
   /**
-   * HTTP/2 writes the status of a call two turns after its response. The response is held back so that both
-   * share one packet, because a packet costs as much processor time as several calls.
+   * Delays small writes briefly, so that a call's response and its status share one TCP packet. Node.js writes the
+   * status two event-loop turns after the response, and a packet costs as much CPU time as several calls.
    */
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const socket = this.#socket;

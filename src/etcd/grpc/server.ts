@@ -1,4 +1,4 @@
-/** gRPC over HTTP/2 (its protocol over HTTP/2: https://grpc.io/docs/guides). */
+/** Serves gRPC calls on HTTP/2 streams (see https://grpc.io/docs/guides). */
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Call } from '../contract/call.ts';
 import { EtcdError, fromQuorate, GRPC } from '../contract/status.ts';
@@ -53,12 +53,12 @@ export async function serveGrpc(
   }
 }
 
-/** For a call that is refused before its method is known. */
+/** Ends a call with an error status, without sending a response message. */
 export function refuse(stream: ServerHttp2Stream, error: EtcdError): void {
   finish(stream, error);
 }
 
-/** Returns the time that the client waits, in milliseconds, from the header `grpc-timeout`; null without one. */
+/** Returns the client's timeout in milliseconds from the `grpc-timeout` header; null if the header is missing. */
 export function timeoutIn({ 'grpc-timeout': header }: IncomingHttpHeaders): number | null {
   const [, count, unit = 'm'] = /^(\d{1,8})([HMSmun])$/u.exec(String(header ?? '')) ?? [];
   return count === undefined ? null : Math.ceil(Number(count) * (UNIT_MS[unit] ?? 1));
@@ -93,13 +93,16 @@ interface Status {
 
 const OK: Status = { code: GRPC.OK, message: '' };
 
-/** Sends the last message, if there is one, and the status. An answer without a message has the status in its headers. */
+/**
+ * Ends a call: sends the message `last`, if given, and then the status in the trailers. If the call has sent no message
+ * at all, the status is sent in the headers instead.
+ */
 function finish(
   stream: ServerHttp2Stream,
   { code, message }: Status,
   last?: { readonly data: Uint8Array; readonly call: Call },
 ): void {
-  // The client has gone, or the call was refused meanwhile.
+  // Do nothing if the client has disconnected, or if the call has already been ended with an error.
   if (stream.destroyed || stream.writableEnded) return;
   const status = {
     'grpc-status': String(code),
@@ -112,14 +115,17 @@ function finish(
   begin(stream);
   stream.once('wantTrailers', () => {
     stream.sendTrailers(status);
-    // The client may still have the stream of its requests open.
+    // Close the stream explicitly, because the client may keep its sending side open.
     if (last === undefined && !stream.readableEnded) setImmediate(() => stream.close());
   });
   if (last !== undefined) stream.once('close', last.call.link.socket.hold(last.data.length));
   stream.end(last?.data);
 }
 
-/** Some clients do not decode the message. So only what a header cannot contain is encoded. */
+/**
+ * Percent-encodes an error message for the `grpc-message` header. Only `%` and characters outside printable ASCII are
+ * encoded, because some clients show the message without decoding it.
+ */
 function escaped(message: string): string {
   return message.replace(/[^ -$&-~]/gu, (character) => encodeURIComponent(character));
 }

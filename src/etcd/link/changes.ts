@@ -5,7 +5,9 @@ import type { NodeLink, WatchNews } from './node-link.ts';
 
 const WINDOW_BYTES = 64 * 1024;
 
-/** Yields all changes of a range from a revision on. Throws the error of the node, and the reason of the signal. */
+/**
+ * Watches `range` and yields each change, starting at revision `from`. Throws if the watch fails or `signal` aborts.
+ */
 export async function* changes(
   range: KeyRange,
   from: number,

@@ -1,4 +1,7 @@
-/** The links of etcd clients: one for each connection, caller and address. */
+/**
+ * Manages the links (in-process connections to the node) of etcd clients. There is one link for each combination of TCP
+ * connection, client identity and client address.
+ */
 import type { Socket } from 'node:net';
 import type { LocalSocket } from './local-socket.ts';
 import { NodeLink } from './node-link.ts';
@@ -6,20 +9,23 @@ import type { Turns } from './turns.ts';
 
 interface Connecting {
   readonly caller: string;
-  /** For the audit trail. Behind a proxy, clients with the same token may share a connection. */
+  /**
+   * The client's IP address, for the audit trail. Behind a proxy, clients with different addresses may share one token
+   * and one TCP connection.
+   */
   readonly address?: string;
-  /** Makes the socket a client connection to the node. */
+  /** Registers `socket` with the node as a client connection. */
   readonly connect: (socket: LocalSocket) => void;
 }
 
 /**
- * The links of a connection that are kept. A proxy may send calls of any number of callers over one connection, and then
- * those that were not used for the longest time are closed.
+ * How many links (in-process connections to the node) are kept for one TCP connection. A proxy may send the calls of
+ * many clients over one connection. At this limit, the least recently used idle link is closed.
  */
 const LINKS_MAX = 256;
 
 export class Links {
-  /** By connection, and then by caller and address. */
+  /** The open links, indexed first by TCP connection, then by client identity and address. */
   readonly #links = new Map<Socket, Map<string, NodeLink>>();
   readonly #turns: Turns;
 
@@ -41,7 +47,8 @@ export class Links {
     if (links.size >= LINKS_MAX) closeIdle(links);
     const link = new NodeLink(connect, () => this.#turns.take(caller));
     links.set(sender, link);
-    // When the node drops the link, the TCP connection is closed too: only that frees the unread answers.
+    // If the node terminates this in-process connection, close the client's TCP connection too. That is the only way to
+    // free the responses that the client has not read.
     link.socket.once('terminated', () => socket.destroy());
     link.socket.once('close', () => {
       if (links.get(sender) === link) links.delete(sender);
@@ -59,14 +66,14 @@ export class Links {
     return links;
   }
 
-  /** Whether a client on this connection has answers that it has not taken. */
+  /** Whether any client on this TCP connection has responses that it has not read yet. */
   isSlow(socket: Socket): boolean {
     const links = this.#links.get(socket)?.values() ?? [];
     return [...links].some((link) => link.socket.bufferedAmount > 0);
   }
 }
 
-/** Closes the link that was not used for the longest time, unless all have open requests. */
+/** Closes the least recently used link that is idle. Does nothing if all links are busy. */
 function closeIdle(links: Map<string, NodeLink>): void {
   for (const [caller, link] of links) {
     if (!link.isIdle) continue;

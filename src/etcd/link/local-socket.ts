@@ -6,26 +6,31 @@ interface Events {
   message: [data: Uint8Array, isBinary: true];
   unfinished: [bytes: number];
   buffered: [];
-  /** The node gives up this client. */
+  /** Emitted when the node forcibly disconnects this client. */
   terminated: [];
   close: [];
   error: [error: Error];
 }
 
 /**
- * The node's end of a client connection within the same process. To the node it is a client like any other, so the same
- * limits, shares, rights and audit trail apply.
+ * An in-process socket that connects the etcd adapter to the node. The node treats it like any other client connection,
+ * so the same limits, fair scheduling, permissions and audit trail apply.
  */
 export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   readonly isLocal = true;
   readonly #received: (frame: Uint8Array) => Promise<void>;
-  /** For each stream, resolves when all answers so far were passed to it. */
+  /**
+   * For each response stream, a promise that resolves when all responses queued so far have been passed to the stream.
+   */
   readonly #written = new WeakMap<Writable, Promise<void>>();
   #heldBytes = 0;
   #unfinishedBytes = 0;
   #isClosed = false;
 
-  /** `received` gets the frames of the node. A frame counts as an unread answer until its promise resolves. */
+  /**
+   * `received` is called with each frame that the node sends. The frame counts in `bufferedAmount` until the returned
+   * promise resolves.
+   */
   constructor(received: (frame: Uint8Array) => Promise<void>) {
     super();
     this.#received = received;
@@ -37,14 +42,14 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   }
 
   /**
-   * The answers that the etcd client has not taken. The node treats them like the unsent bytes of a WebSocket, and stops
-   * answering a client that does not read.
+   * The bytes of responses that the etcd client has not read yet. The node treats this like the `bufferedAmount` of a
+   * WebSocket, and stops answering a client that does not read.
    */
   get bufferedAmount(): number {
     return this.#heldBytes;
   }
 
-  /** Counts an answer for the etcd client until the returned function is called. */
+  /** Adds the size of an unsent response to `bufferedAmount`, until the returned function is called. */
   hold(bytes: number): () => void {
     this.#heldBytes += bytes;
     this.emit('buffered');
@@ -57,8 +62,9 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   }
 
   /**
-   * Writes an answer to the etcd client, behind earlier answers to the same stream. Resolves when the client has taken
-   * it; until then it is counted. Parts are written one at a time, because HTTP/2 copies all that it has in one turn.
+   * Writes a response to the etcd client, after earlier responses on the same stream. The response counts in
+   * `bufferedAmount` until it has been sent, and the promise resolves then. The parts are written one at a time,
+   * because Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn.
    */
   async writeTo(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
     const held = parts.map((part) => ({ part, release: this.hold(part.length) }));
@@ -78,8 +84,8 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   }
 
   /**
-   * Counts a part of an answer that can be sent only with the rest, until the returned function is called. It uses the
-   * client's memory like an incomplete request.
+   * Counts a partial response against the client's memory limit, until the returned function is called. It is used for
+   * data that must stay buffered until the rest of the response is available.
    */
   gather(bytes: number): () => void {
     const part = this.request();
@@ -88,8 +94,9 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   }
 
   /**
-   * Returns a function that reports the memory of an incomplete request, and 0 when it is complete. The node counts it
-   * like an incomplete message of a WebSocket.
+   * Starts memory accounting for one incomplete request. Call the returned function with the number of bytes buffered
+   * so far, and with 0 when the request is complete. The node counts these bytes like a partly received WebSocket
+   * message.
    */
   request(): (bytes: number) => void {
     let told = 0;
@@ -103,14 +110,15 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
 
   send(frame: Uint8Array, sent?: () => void): void {
     if (this.#isClosed) return;
-    // There is no event `buffered` here: on that event the node would send the same messages again.
+    // Do not emit `buffered` here. The node is in the middle of sending, and that event would make it send the same
+    // messages again.
     this.#heldBytes += frame.length;
-    // A rejection is a broken invariant, and ends the process.
+    // There is deliberately no `catch`: `#received` rejects only on a bug, which should crash the process.
     void this.#received(frame).then(() => this.#release(frame.length));
     if (sent !== undefined) queueMicrotask(sent);
   }
 
-  /** The event follows later, as with a real connection. */
+  /** Closes the socket. The `close` event is emitted asynchronously, as on a real socket. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,4 +1,7 @@
-/** A client of the node, in its process. Numbers the requests, and passes each answer to the call that waits for it. */
+/**
+ * An in-process client of the node, which speaks Quorate's client protocol. It gives each request an id, and routes
+ * each answer to the etcd call that is waiting for it.
+ */
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
@@ -11,39 +14,42 @@ import { LocalSocket } from './local-socket.ts';
 type Numbered<Kind extends ClientMessage['type']> = Omit<Extract<ClientMessage, { type: Kind }>, 'id'>;
 export type ReadAnswer = Extract<ServerMessage, { type: 'answer' }>;
 export type WriteAnswer = Extract<ServerMessage, { type: 'written' }>;
-/** What a watch gets: events, progress, and at last perhaps a failure. */
+/** A message from the node to a watch: events, a progress notification, or a failure that ends the watch. */
 export type WatchNews = Extract<ServerMessage, { type: 'progress' | 'failed' }> | WatchEvents;
 
 export interface WatchEvents extends Omit<Extract<ServerMessage, { type: 'events' }>, 'events'> {
   readonly events: readonly WatchEvent[];
-  /** What they cost of the credit. */
+  /** The encoded size of the events, which counts against the watch's flow-control window. */
   readonly bytes: number;
 }
 
 type Told = Exclude<ServerMessage, { type: 'events' }> | WatchEvents;
 
 interface Open {
-  /** Returns true if more messages may follow. */
+  /** Delivers a message from the node to this request. Returns true if the request expects more messages. */
   readonly tell: (message: Told) => boolean;
   readonly isWrite: boolean;
 }
 
 const ID_MAX = 2 ** 32 - 1;
-/** Above this size the outbox is sent at once. A frame may exceed the largest request only by half a MiB. */
+/**
+ * Queued requests are sent immediately once they exceed this size. The node rejects a frame that is more than 512 KiB
+ * larger than the maximum request size.
+ */
 const SHARED_FRAME_BYTES = 256 * 1024;
 
-/** Passing on this many answers is one piece of work for `turn`. */
+/** How many answers from the node are delivered in a row before other work may run. */
 const ANSWERS_PER_PIECE = 8;
 
 export class NodeLink {
   readonly socket: LocalSocket;
-  /** Resolves when the caller's next small piece of work may begin. */
+  /** Resolves when this client may use the event loop again. Await it before each small step of a long task. */
   readonly turn: () => Promise<void>;
   readonly #accept: (socket: LocalSocket) => void;
   readonly #open = new Map<number, Open>();
   /** Resolves when all frames that the node has sent so far were passed to their calls. */
   #delivered: Promise<void> = Promise.resolve();
-  /** The long responses that are being written. */
+  /** The large responses that are currently being encoded. Delivery of further answers waits for them. */
   readonly #writing = new Set<Promise<unknown>>();
   #outbox: ClientMessage[] = [];
   #outboxBytes = 0;
@@ -51,7 +57,7 @@ export class NodeLink {
   #closedBy: QuorateError | null = null;
   #term = 0;
 
-  /** `accept` passes the socket to the node. */
+  /** `accept` registers the link's socket with the node as a client connection. */
   constructor(accept: (socket: LocalSocket) => void, turn: () => Promise<void>) {
     this.turn = turn;
     this.socket = new LocalSocket(async (frame) => {
@@ -73,31 +79,34 @@ export class NodeLink {
     });
   }
 
-  /** The newest term that the node has reported. */
+  /** The highest Raft term that the node has reported. */
   get term(): number {
     return this.#term;
   }
 
-  /** There is no open request, no watch, and no answer that the etcd client has not taken. */
+  /** True if the link has no pending request, no watch, and no response that the etcd client has yet to read. */
   get isIdle(): boolean {
     return this.#open.size === 0 && this.socket.bufferedAmount === 0;
   }
 
-  /** Rejects with the error of the node. */
+  /** Sends a read request to the node and returns the answer. Rejects with the node's error if the request fails. */
   async read(request: Numbered<'read'>): Promise<ReadAnswer> {
     const answer = await this.#ask(request, false);
     if (answer.type === 'answer') return answer;
     throw new QuorateError('INTERNAL', `a read was answered with ${answer.type}`);
   }
 
-  /** Rejects with the error of the node. The reply of the state machine may be a failure. */
+  /**
+   * Sends a write request to the node and returns the answer. Rejects if the node fails the request. If the state
+   * machine refuses the operation, the promise resolves, and the answer's `reply` is a failure.
+   */
   async write(request: Numbered<'write'>): Promise<WriteAnswer> {
     const answer = await this.#ask(request, true);
     if (answer.type === 'written') return answer;
     throw new QuorateError('INTERNAL', `a write was answered with ${answer.type}`);
   }
 
-  /** Returns the number of the watch, for `credit` and `cancel`. */
+  /** Starts a watch that passes its messages to `heard`. Returns the watch's id, for `credit` and `cancel`. */
   watch(request: Numbered<'watch'>, heard: (news: WatchNews) => void): number {
     return this.#request(request, {
       isWrite: false,
@@ -121,14 +130,17 @@ export class NodeLink {
     if (this.#open.delete(id)) this.#send({ type: 'cancel', id });
   }
 
-  /** Opens a new link for the same caller, for clean-up that must run even if this link is closed. */
+  /**
+   * Opens a new connection to the node with the same client identity, for cleanup that must run even if this connection
+   * is closed.
+   */
   another(): NodeLink {
     return new NodeLink(this.#accept, this.turn);
   }
 
   /**
-   * Returns the result of `writing`, which writes a long response. Meanwhile the node's frames wait and count as unread,
-   * so that further responses do not pile up in memory.
+   * Awaits `writing`, a task that encodes a large response, and returns its result. Meanwhile no further answers from
+   * the node are delivered, and they count as unread. This backpressure keeps large responses from piling up in memory.
    */
   async whileWriting<T>(writing: Promise<T>): Promise<T> {
     this.#writing.add(writing);
@@ -174,7 +186,9 @@ export class NodeLink {
     return this.#lastId;
   }
 
-  /** The requests of one turn share a frame, up to the size of a frame. */
+  /**
+   * Queues a message for the node. Messages from the same event-loop turn are sent as one frame, up to a size limit.
+   */
   #send(message: ClientMessage): void {
     const isFirst = this.#outbox.length === 0;
     this.#outbox.push(message);
@@ -229,7 +243,7 @@ export class NodeLink {
     if (open !== undefined && !open.tell(message)) this.#open.delete(id);
   }
 
-  /** Fails all open requests. The effect of writes among them is unknown. */
+  /** Fails all pending requests because the connection has closed. Pending writes get the outcome `unknown`. */
   async #closed({ code, message, details }: QuorateError): Promise<void> {
     this.#closedBy ??= new QuorateError(code, message, { details });
     const open = [...this.#open];

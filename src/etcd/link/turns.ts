@@ -1,36 +1,40 @@
 /**
- * Divides the adapter's work between turns of the event loop, so that heartbeats and other clients are not delayed. The
- * adapter calls `take` before each small piece of work. When the time of a turn is used up, the pieces wait, and callers
- * get one piece each in rotation.
+ * Limits the time that the etcd adapter uses in each event-loop turn, so that Raft heartbeats and other clients are not
+ * delayed. The adapter awaits `take` before each small piece of work. Once the time budget is used up, further pieces
+ * wait for a later turn, where clients are served round-robin.
  */
 
 export interface TurnHost {
-  /** Returns milliseconds of a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number;
-  /** Runs the task after all events that have already arrived. */
+  /** Schedules `task` for the end of this event-loop turn, after all events that have already arrived. */
   endOfTurn(task: () => void): unknown;
-  /** Returns true while several callers use the node. */
+  /** Returns true while more than one client is using the node. */
   isShared(): boolean;
 }
 
 /**
- * The time that the adapter may use in one turn; the piece that begins last may exceed it. Long turns make larger
- * entries and packets, which cost less for each call. Short turns delay other callers less.
+ * The adapter's time budget in each event-loop turn, with one active client (`alone`) or several (`shared`). The last
+ * piece of work may overrun it. A larger budget batches more calls into each log entry and packet, which is cheaper. A
+ * smaller budget delays other clients less.
  */
 const TURN_MS = { alone: 8, shared: 1 };
 
 export class Turns {
   readonly #host: TurnHost;
-  /** When the first piece of this turn began; null before that. */
+  /** When the adapter began its work in this event-loop turn; null if it has done none yet. */
   #beganAt: number | null = null;
-  /** The waiting pieces by caller. The caller that is served next comes first. */
+  /** For each client, the callbacks that resume its waiting work. The first client in the map is served next. */
   readonly #waiting = new Map<string, Set<() => void>>();
 
   constructor(host: TurnHost) {
     this.#host = host;
   }
 
-  /** Resolves when the caller's next piece of work may begin. */
+  /**
+   * Resolves when the client `caller` may run its next piece of work: immediately if this event-loop turn has time
+   * left, otherwise in a later turn.
+   */
   async take(caller: string): Promise<void> {
     if (this.#waiting.size === 0 && this.#hasTime()) return;
     await new Promise<void>((resolve) => {
@@ -49,7 +53,8 @@ export class Turns {
 
   async #nextTurn(): Promise<void> {
     this.#beganAt = null;
-    // A caller with more pieces goes to the end of the map, where this loop finds it again.
+    // Serve the clients round-robin. A client that has more work is moved to the end of the map, where this loop
+    // reaches it again.
     for (const [caller, pieces] of this.#waiting) {
       if (!this.#hasTime()) return;
       const [begin] = pieces;
@@ -57,7 +62,7 @@ export class Turns {
       if (begin !== undefined) pieces.delete(begin);
       if (pieces.size > 0) this.#waiting.set(caller, pieces);
       begin?.();
-      // Lets the piece run, with the promises that it resolves, before the time is checked again.
+      // Let the resumed work and its promise callbacks run before the time budget is checked again.
       await new Promise((resolve) => {
         process.nextTick(resolve);
       });

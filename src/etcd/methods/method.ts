@@ -1,5 +1,5 @@
 /**
- * A method of etcd, independent of how its messages are written. gRPC uses Protocol Buffers, and the gateway JSON.
+ * Defines an etcd method independently of its encoding, which is Protocol Buffers for gRPC and JSON for the gateway.
  */
 import type { Call } from '../contract/call.ts';
 import { isLong } from '../protobuf/long-message.ts';
@@ -8,11 +8,11 @@ import type { Draft, MessageType } from '../protobuf/message.ts';
 /** An encoded response, in one or more parts. */
 export type Parts = readonly Uint8Array[];
 
-/** Reads and writes messages of any type. */
+/** An encoding of messages: Protocol Buffers or JSON. */
 export interface Format<Body> {
   read<T>(type: MessageType<T>, body: Body): T;
   write<T>(type: MessageType<T>, draft: Draft<T>): Uint8Array;
-  /** Like `write`, for a long message. Awaits `pause` before each step. */
+  /** Like `write`, but encodes a large message in steps, and awaits `pause` before each step. */
   writeInSteps<T>(type: MessageType<T>, draft: Draft<T>, pause: () => Promise<void>): Promise<Parts>;
 }
 
@@ -21,10 +21,13 @@ export interface Unary {
   answer<Body>(format: Format<Body>, request: Body, call: Call): Promise<Parts>;
 }
 
-/** Answers any number of requests with any number of responses. */
+/** A streaming method: one call can have any number of requests and responses. */
 export interface Streaming {
   readonly kind: 'stream';
-  /** Messages are sent in the order of the calls of `send`, which resolve when the client has taken them. */
+  /**
+   * Serves one call. Responses are delivered in the order in which `send` is called. `send` resolves when its response
+   * has been written to the client.
+   */
   serve<Body>(
     format: Format<Body>,
     requests: AsyncIterable<Body>,
@@ -60,7 +63,8 @@ export function stream<Request, Response>(
     kind: 'stream',
     serve: async (format, bodies, send, call) => {
       const requests = each(bodies, (body) => format.read(request, body), call);
-      // Resolves when the previous response was passed to `send`, so that a short one does not overtake a long one.
+      // Resolves when the previous response has been passed to `send`. Waiting for it keeps a small response from
+      // overtaking a large one that is still being encoded.
       let previous: Promise<unknown> = Promise.resolve();
       const sendInOrder = async (draft: Draft<Response>): Promise<void> => {
         const passed = Promise.all([encoded(format, response, draft, call), previous]).then(([parts]) => ({

@@ -1,4 +1,4 @@
-/** Every method that the adapter answers, with its path in gRPC and, without the version, in the JSON gateway. */
+/** The table of all etcd methods that the adapter serves, with their gRPC paths and JSON gateway paths. */
 import * as auth from '../calls/auth.ts';
 import * as cluster from '../calls/cluster.ts';
 import * as election from '../calls/election.ts';
@@ -18,7 +18,7 @@ import * as locks from '../schema/lock.ts';
 import { WatchRequest, WatchResponse } from '../schema/watch.ts';
 import { type Method, stream, unary } from './method.ts';
 
-/** `[service and method, path in the gateway or null, method]`. */
+/** One etcd method: its `Service/Method` name, its JSON gateway path (null if it has none), and its handler. */
 type Row = readonly [name: string, gateway: string | null, method: Method];
 
 const KV: readonly Row[] = [
@@ -156,7 +156,7 @@ const MAINTENANCE: readonly Row[] = [
   ],
 ];
 
-/** Changes of users and roles, which Quorate does not have. */
+/** The `Auth` methods that manage users and roles. They are all refused, because Quorate has neither. */
 const REFUSED: readonly (readonly [name: string, gateway: string])[] = [
   ['AuthEnable', '/enable'],
   ['AuthDisable', '/disable'],
@@ -195,7 +195,7 @@ const HEALTH: readonly Row[] = [
   ['Health/Check', null, unary(access.HealthCheckRequest, access.HealthCheckResponse, checkHealth)],
 ];
 
-/** By the package of the service. */
+/** All methods, grouped by the Protocol Buffers package of their service. */
 const PACKAGES: Readonly<Record<string, readonly Row[]>> = {
   etcdserverpb: [...KV, ...LEASE, ...WATCH, ...CLUSTER, ...MAINTENANCE, ...AUTH],
   v3lockpb: LOCK,
@@ -203,14 +203,14 @@ const PACKAGES: Readonly<Record<string, readonly Row[]>> = {
   'grpc.health.v1': HEALTH,
 };
 
-/** By the path of a gRPC call. */
+/** Maps a gRPC path, such as `/etcdserverpb.KV/Range`, to its method. */
 export const BY_GRPC_PATH: ReadonlyMap<string, Method> = new Map(
   Object.entries(PACKAGES).flatMap(([name, rows]) =>
     rows.map(([method, , answer]) => [`/${name}.${method}`, answer] as const),
   ),
 );
 
-/** Other paths of the same methods. */
+/** Maps a JSON gateway path to an alternative path for the same method. */
 const GATEWAY_ALIASES: ReadonlyMap<string, string> = new Map([
   ['/lease/revoke', '/kv/lease/revoke'],
   ['/lease/timetolive', '/kv/lease/timetolive'],
@@ -218,7 +218,7 @@ const GATEWAY_ALIASES: ReadonlyMap<string, string> = new Map([
   ['/maintenance/hash', '/maintenance/hashkv'],
 ]);
 
-/** By the path in the JSON gateway, without the version. */
+/** Maps a JSON gateway path without its `/v3` prefix, such as `/kv/range`, to its method. */
 export const BY_GATEWAY_PATH: ReadonlyMap<string, Method> = new Map(
   Object.values(PACKAGES)
     .flat()

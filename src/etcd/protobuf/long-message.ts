@@ -1,24 +1,24 @@
 /**
- * Writes a message in steps, so that the node can do other work in between. etcd answers a range of any size with one
- * message, and writing 300,000 records takes longer than an election timeout.
+ * Encodes a large message in steps, so that the event loop can run other work in between. etcd returns a range of any
+ * size in one message, and encoding 300,000 records takes longer than an election timeout.
  */
 import { listIn, MessageType, presentIn, type Row } from './message.ts';
 import { newWriter } from './wire.ts';
 
-/** Resolves when the next step may begin. */
+/** Awaited before each encoding step, so that other work can run first. */
 type Pause = () => Promise<void>;
 
-/** The work of one step, in fields: about half a millisecond. */
+/** The number of fields that are encoded in one step, which takes about half a millisecond. */
 const STEP_FIELDS = 2_048;
-/** Copying this many bytes takes as long as writing one field. */
+/** For estimating the cost of encoding: copying this many bytes takes as long as encoding one field. */
 const BYTES_PER_FIELD = 256;
 
-/** Returns true if writing the message takes more than one step. */
+/** Whether the message is too large to encode in one step, that is, it costs more than `STEP_FIELDS` fields. */
 export function isLong(draft: unknown): boolean {
   return costOf(draft) > STEP_FIELDS;
 }
 
-/** Returns the work for a value, in fields. Stops counting above one step. */
+/** Estimates the cost of encoding a value, as a number of fields. Stops counting once it exceeds `STEP_FIELDS`. */
 function costOf(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 1;
   if (value instanceof Uint8Array) return 1 + value.length / BYTES_PER_FIELD;
@@ -30,7 +30,10 @@ function costOf(value: unknown): number {
   return cost;
 }
 
-/** Consecutive values of a field that are written in one step, or a single message that takes several. */
+/**
+ * A unit of encoding work: either consecutive values of one field that fit into one step (`items`), or one nested
+ * message that needs several steps (`long`).
+ */
 type Run =
   | { readonly items: readonly unknown[] }
   | { readonly long: unknown; readonly type: MessageType<unknown> };
@@ -59,7 +62,7 @@ export function lengthOf(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** Returns the same bytes as `encode`, in parts. */
+/** Encodes a message in steps. The returned parts, concatenated, equal the result of `MessageType.encode`. */
 export async function encodeInSteps<T>(
   type: MessageType<T>,
   draft: unknown,
@@ -84,7 +87,7 @@ export async function encodeInSteps<T>(
   return parts;
 }
 
-/** Returns the text of `toJson` as UTF-8, in parts. */
+/** Encodes a message as JSON in steps. The returned parts, concatenated, are the UTF-8 text of `MessageType.toJson`. */
 export async function stringifyInSteps<T>(
   type: MessageType<T>,
   draft: unknown,

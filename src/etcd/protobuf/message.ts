@@ -1,5 +1,6 @@
 /**
- * Messages as tables of their fields. The table gives the TypeScript type, the encoding and the JSON form.
+ * Defines Protocol Buffers messages as tables of fields. A message's TypeScript type, binary encoding and JSON form are
+ * all derived from its table.
  *
  *   const KeyValue = message({ key: field(1, bytes), version: field(4, int64) });
  *   type KeyValue = MessageOf<typeof KeyValue>;    // { key: Uint8Array; version: number }
@@ -16,7 +17,7 @@ import {
   type Writer,
 } from './wire.ts';
 
-/** What may be written: fields that are left out are absent. */
+/** A message of type `T` as input for encoding: every field is optional, at any depth. */
 export type Draft<T> = T extends Uint8Array | string | number | bigint | boolean
   ? T
   : T extends readonly (infer Item)[]
@@ -26,9 +27,12 @@ export type Draft<T> = T extends Uint8Array | string | number | bigint | boolean
 interface Field<T> {
   readonly number: number;
   readonly type: Type<unknown, unknown>;
-  /** `maybe`: present even with the value 0, as in a oneof. */
+  /**
+   * `one` is a plain field, omitted if it has its default value. `maybe` is an optional field, encoded whenever it is
+   * set, even to 0. `many` is a repeated field.
+   */
   readonly rule: 'one' | 'maybe' | 'many';
-  /** Only for the TypeScript type. */
+  /** Never set at runtime. It only carries the type `T` for type inference. */
   readonly value?: T;
 }
 
@@ -41,7 +45,7 @@ export function field<T>(number: number, type: Type<T>): Field<T> {
   return { number, type, rule: 'one' };
 }
 
-/** A message, or a member of a oneof. */
+/** Defines an optional field, which is undefined if absent. Used for nested messages and members of a `oneof`. */
 export function maybe<T>(number: number, type: Type<T, Draft<T>>): Field<T | undefined> {
   return { number, type, rule: 'maybe' };
 }
@@ -56,7 +60,7 @@ export function message<F extends Fields>(fields: F): MessageType<ValuesOf<F>> {
   return new MessageType(() => fields);
 }
 
-/** For a message that contains itself. Its type has to be written out. */
+/** Defines a message that contains itself. TypeScript cannot infer such a type, so `T` must be given explicitly. */
 export function recursive<T>(fields: () => { readonly [Name in keyof T]-?: Field<T[Name]> }): MessageType<T> {
   return new MessageType(fields);
 }
@@ -85,14 +89,14 @@ export class MessageType<T> implements Type<T, Draft<T>> {
     return this.#rows.all;
   }
 
-  /** Returns the message, with a copy of `prefix` in front of it. */
+  /** Encodes the message. The result begins with a copy of `prefix`. */
   encode(draft: Draft<T>, prefix: Uint8Array = NO_BYTES): Uint8Array {
     const to = newWriter().raw(prefix);
     this.#writeFields(to, draft);
     return to.finish();
   }
 
-  /** Throws `MalformedMessage` or `TooManyFields`. Unknown fields are ignored. */
+  /** Decodes a message, and ignores unknown fields. Throws `MalformedMessage` or `TooManyFields`. */
   decode(data: Uint8Array): T {
     try {
       return this.#readFields(readerOf(data), { fields: FIELDS_MAX, depth: DEPTH_MAX });
@@ -135,7 +139,7 @@ export class MessageType<T> implements Type<T, Draft<T>> {
     return asMessage<T>(values);
   }
 
-  /** Leaves out absent fields, as etcd does. */
+  /** Converts a message to JSON. As in etcd, fields that are unset or have their default value are omitted. */
   toJson(draft: Draft<T>): { readonly [name: string]: Json } {
     const json: Record<string, Json> = {};
     for (const row of this.#rows.all) {
@@ -147,7 +151,10 @@ export class MessageType<T> implements Type<T, Draft<T>> {
     return json;
   }
 
-  /** Accepts the names in the schema and in lower camel case. Ignores unknown ones. */
+  /**
+   * Reads a message from JSON. Field names may be written as in the schema or in lowerCamelCase. Unknown fields are
+   * ignored.
+   */
   fromJson(json: Json): T {
     if (typeof json !== 'object' || json === null || Array.isArray(json)) {
       throw new MalformedMessage(`expected an object, not ${JSON.stringify(json)}`);
@@ -174,7 +181,7 @@ export class MessageType<T> implements Type<T, Draft<T>> {
   }
 }
 
-/** Returns undefined if the field is not written. */
+/** Returns the value of a field in `draft`, or undefined if the field is to be omitted from the encoding. */
 export function presentIn(draft: unknown, { name, rule, type }: Row): unknown {
   const value: unknown = Reflect.get(Object(draft), name);
   if (value === undefined) return undefined;
@@ -182,7 +189,10 @@ export function presentIn(draft: unknown, { name, rule, type }: Row): unknown {
   return isAbsent ? undefined : value;
 }
 
-/** The table of the fields has exactly the types of `T`, and every row has set its field. */
+/**
+ * Casts decoded values to the message type. This is safe because `T` matches the message's field table, and `values`
+ * has an entry for every field in that table.
+ */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
 function asMessage<T>(values: Values): T {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
@@ -191,7 +201,7 @@ function asMessage<T>(values: Values): T {
 
 export interface Row extends Field<unknown> {
   readonly name: string;
-  /** The number of the field and its wire type, as they are written in front of each value. */
+  /** The tag that precedes each value of this field on the wire. It combines the field number and the wire type. */
   readonly tag: number;
 }
 
@@ -234,7 +244,10 @@ function enter(from: Reader): number {
   return outerEnd;
 }
 
-/** Groups (wire type 3) are refused: etcd has none, and the fields in them would not be counted. */
+/**
+ * Skips an unknown field. Groups (wire type 3) are rejected: etcd does not use them, and the fields inside a group
+ * would not count against `FIELDS_MAX`.
+ */
 function skip(from: Reader, wireType: number): void {
   if (wireType === 3) throw new MalformedMessage('groups are not supported');
   from.skipType(wireType);
@@ -254,7 +267,7 @@ function set(values: Record<string, unknown>, { name, rule }: Row, value: unknow
   const list = values[name];
   if (rule !== 'many') values[name] = value;
   else if (Array.isArray(list) && list.length > 0) list.push(value);
-  // All messages of a type share the empty list, so it must not be changed.
+  // Replace the empty default list instead of appending to it, because all messages of this type share it.
   else values[name] = [value];
 }
 

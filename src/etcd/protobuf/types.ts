@@ -1,32 +1,32 @@
 /**
- * The types of fields, each with its form in Protocol Buffers and in JSON (https://protobuf.dev/programming-guides/json):
- * 64-bit numbers are strings in JSON, bytes are base64, and enums are names.
+ * The field types, each with its binary and its JSON encoding (https://protobuf.dev/programming-guides/json). In JSON,
+ * 64-bit integers are strings, bytes are base64, and enum values are names.
  */
 import { MalformedMessage, type Reader, type WireType, type Writer } from './wire.ts';
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
-/** How many more fields, and nested levels, the request that is being read may have. */
+/** The remaining limits while a request is decoded: how many more fields and nesting levels it may have. */
 export interface Room {
   fields: number;
   depth: number;
 }
 
-/** `T` is what a reader gets, and `D` what may be written. */
+/** The codec of a field type. `T` is the type of a decoded value, and `D` is the type that encoding accepts. */
 export interface Type<T, D = T> {
   readonly wire: WireType;
-  /** The value of an absent field; undefined for messages. */
+  /** The default value, which a field has if it is missing from a message; undefined for nested messages. */
   readonly absent: T | undefined;
-  /** Whether the value is left out, because it is that of an absent field. */
+  /** Whether `value` is the default value, which is omitted from the encoding. */
   isAbsent(value: D): boolean;
   write(to: Writer, value: D): void;
   read(from: Reader, room: Room): T;
   toJson(value: D): Json;
-  /** Throws `MalformedMessage`. */
+  /** Converts a JSON value to this type. Throws `MalformedMessage` if the value is invalid. */
   fromJson(json: Json): T;
 }
 
-/** A revision or a count: 64 bits in the message, exact below 2^53. */
+/** A 64-bit integer that is decoded as a `number`, and so is exact only below 2^53. Used for revisions and counts. */
 export const int64: Type<number> = {
   wire: 0,
   absent: 0,
@@ -40,7 +40,7 @@ export const int64: Type<number> = {
   fromJson: (json) => Number(integerIn(json)),
 };
 
-/** An id: every bit counts. */
+/** A signed 64-bit integer that is decoded as a `bigint`. Used for ids, which must not be rounded. */
 export const id64: Type<bigint> = {
   wire: 0,
   absent: 0n,
@@ -117,7 +117,7 @@ export const string: Type<string> = {
   },
 };
 
-/** Names in the order of their numbers, which begin with 0. An unknown number counts as the first name. */
+/** Defines an enum whose values are `names`, numbered from 0. An unknown number is decoded as the first name. */
 export function enumOf<const Names extends readonly [string, ...string[]]>(
   names: Names,
 ): Type<Names[number]> {

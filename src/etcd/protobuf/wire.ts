@@ -1,10 +1,11 @@
 /**
- * The wire format of Protocol Buffers (https://protobuf.dev/programming-guides/encoding), from the package protobufjs.
- * Only this file imports it: the build copies the package into this file, so that users of the SDK do not install it.
+ * Reads and writes the Protocol Buffers wire format (https://protobuf.dev/programming-guides/encoding) with the package
+ * protobufjs. No other file may import protobufjs: the build bundles it into this file, so that users of the SDK do not
+ * have to install it.
  */
 import protobuf from 'protobufjs/minimal.js';
 
-/** How a value is stored: as a varint (0), or as bytes behind their length (2). etcd's messages use no other type. */
+/** A Protocol Buffers wire type: varint (0) or length-delimited (2). etcd's messages use no others. */
 export type WireType = 0 | 2;
 
 /** A 64-bit number as two 32-bit halves. */
@@ -14,7 +15,7 @@ interface Halves {
   readonly unsigned: boolean;
 }
 
-/** The methods of protobufjs that are used. All methods throw if the data is invalid or ends too early. */
+/** The part of protobufjs's `Reader` that is used here. All methods throw if the data is invalid or truncated. */
 export interface Reader {
   pos: number;
   /** The position at which the current message ends. */
@@ -52,16 +53,16 @@ export function newWriter(): Writer {
   return protobuf.Writer.create();
 }
 
-/** A message is not valid Protocol Buffers, or not valid JSON for them. */
+/** Thrown if a message is not valid Protocol Buffers, or not valid in their JSON mapping. */
 export class MalformedMessage extends Error {}
 
-/** A message has more fields or nested levels than `FIELDS_MAX` and `DEPTH_MAX` allow. */
+/** Thrown if a message has more fields than `FIELDS_MAX` or more nesting levels than `DEPTH_MAX`. */
 export class TooManyFields extends Error {}
 
 /**
- * The most fields of a request, including those of nested messages and the items of lists. Reading them takes some 3 ms.
- * A transaction with 128 operations in each list has at most 5,000.
+ * Maximum number of fields in a request, including nested fields and list items. Decoding this many takes about 3 ms.
+ * For comparison, a transaction with 128 operations in each list has at most 5,000 fields.
  */
 export const FIELDS_MAX = 16_384;
-/** The most nested levels of a request. A nested transaction takes two, or three in JSON. */
+/** Maximum nesting depth of a request. Each nested transaction adds two levels, or three in JSON. */
 export const DEPTH_MAX = 64;

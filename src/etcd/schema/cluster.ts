@@ -21,7 +21,7 @@ export const MemberAddResponse = message({
 export const MemberIdRequest = message({ ID: field(1, uint64) });
 export const MemberUpdateRequest = message({ ID: field(1, uint64), peerURLs: many(2, string) });
 export const MemberListRequest = message({ linearizable: field(1, bool) });
-/** Also the response to removing, updating and promoting a member. */
+/** The response of `MemberList`, `MemberRemove`, `MemberUpdate` and `MemberPromote`. */
 export const MembersResponse = message({ header: maybe(1, ResponseHeader), members: many(2, Member) });
 
 const ALARM = enumOf(['NONE', 'NOSPACE', 'CORRUPT']);

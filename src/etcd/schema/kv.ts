@@ -1,4 +1,6 @@
-/** Messages of the service `etcdserverpb.KV`, and `mvccpb`. Names and numbers are those of etcd. */
+/**
+ * Messages of the service `etcdserverpb.KV` and the package `mvccpb`. Field names and numbers are the same as in etcd.
+ */
 import {
   field,
   many,
@@ -99,7 +101,7 @@ export const Compare = message({
 });
 export type Compare = MessageOf<typeof Compare>;
 
-/** One of the fields is set. */
+/** One operation of a transaction. This is a `oneof`: only one of the fields is set. */
 export interface RequestOp {
   readonly request_range: RangeRequest | undefined;
   readonly request_put: PutRequest | undefined;
@@ -126,7 +128,7 @@ export const TxnRequest: MessageType<TxnRequest> = recursive(() => ({
   failure: many(3, RequestOp),
 }));
 
-/** One of the fields is set. */
+/** The result of one operation of a transaction. This is a `oneof`: only one of the fields is set. */
 export interface ResponseOp {
   readonly response_range: RangeResponse | undefined;
   readonly response_put: PutResponse | undefined;

@@ -9,7 +9,7 @@ export const LockResponse = message({ header: maybe(1, ResponseHeader), key: fie
 export const UnlockRequest = message({ key: field(1, bytes) });
 export const UnlockResponse = message({ header: maybe(1, ResponseHeader) });
 
-/** The place of a candidate. `rev` is the revision that created its key. */
+/** Identifies a candidate in an election by its key. `rev` is the create revision of that key. */
 export const LeaderKey = message({
   name: field(1, bytes),
   key: field(2, bytes),

@@ -15,7 +15,7 @@ export const WatchCreateRequest = message({
 });
 export type WatchCreateRequest = MessageOf<typeof WatchCreateRequest>;
 
-/** One of the fields is set. */
+/** A request in a watch stream. This is a `oneof`: only one of the fields is set. */
 export const WatchRequest = message({
   create_request: maybe(1, WatchCreateRequest),
   cancel_request: maybe(2, message({ watch_id: field(1, int64) })),

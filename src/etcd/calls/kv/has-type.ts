@@ -1,4 +1,4 @@
-/** Whether an answer of the node has the expected type. */
+/** A type guard that checks the `type` field of a result that the node has returned. */
 export function hasType<Item extends { readonly type: string }, Type extends Item['type']>(
   item: Item,
   type: Type,

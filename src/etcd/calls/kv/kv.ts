@@ -1,4 +1,4 @@
-/** `KV.Put`, `KV.DeleteRange` and `KV.Compact`. */
+/** Implements etcd's methods `KV.Put`, `KV.DeleteRange` and `KV.Compact`. */
 import type { KvRecord, Operation, Reply } from '../../../kv/contract/operation.ts';
 import { QuorateError } from '../../../wire/errors.ts';
 import { fromFailure } from '../../../wire/failures.ts';
@@ -22,7 +22,7 @@ import { hasType } from './has-type.ts';
 
 type Applied = Exclude<Reply, { type: 'failure' }>;
 
-/** Executes an operation. Throws if it had no effect, or if its effect is unknown. */
+/** Sends a write operation to the node and returns its reply. Throws if the write failed or its outcome is unknown. */
 export async function execute<Type extends Applied['type']>(
   type: Type,
   operation: Operation,
@@ -62,7 +62,7 @@ export function putOperation(request: PutRequest): Extract<Operation, { type: 'p
   };
 }
 
-/** Returns why etcd refuses the put, or null. */
+/** Validates a put request. Returns the error with which etcd would reject it, or null if it is valid. */
 export function checkPut(request: PutRequest): EtcdError | null {
   if (request.key.length === 0) return etcdError('emptyKey');
   if (request.ignore_value && request.value.length > 0) return etcdError('valueProvided');
@@ -104,7 +104,8 @@ export async function compact(
 ): Promise<Draft<MessageOf<typeof CompactionResponse>>> {
   call.actions().administer('compact');
   if (revision <= 0) throw etcdError('compacted');
-  // Quorate also compacts to the next revision.
+  // Check that the revision exists. etcd rejects every future revision, but Quorate's `compact` would accept the
+  // current revision plus one.
   await new Snapshot(call, { at: revision, isSerializable: false }).check();
   const reply = await execute('compact', { type: 'compact', revision }, call);
   return { header: headerOf(call, reply) };

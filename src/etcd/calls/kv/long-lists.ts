@@ -1,9 +1,12 @@
-/** Works through long lists in steps, so that the node can do other work in between. */
+/** Converts and sorts long lists in small steps, so that the event loop can run other work in between. */
 import type { Call } from '../../contract/call.ts';
 
 const STEP_ITEMS = 1_024;
 
-/** Like `flatMap`, for a function that converts one slice of the list at a time. */
+/**
+ * Calls `convert` on one slice of the list at a time and concatenates the results. Lets other work run between the
+ * slices.
+ */
 export async function inSlices<Item, Result>(
   items: readonly Item[],
   convert: (slice: readonly Item[]) => readonly Result[],
@@ -18,7 +21,7 @@ export async function inSlices<Item, Result>(
   return results;
 }
 
-/** Like `toSorted`: a merge sort, in which equal items keep their order. */
+/** A stable merge sort that returns a new array, like `toSorted`, but lets other work run between its steps. */
 export async function sortedInSteps<Item extends object>(
   items: readonly Item[],
   compare: (one: Item, other: Item) => number,

@@ -1,4 +1,4 @@
-/** `KV.Range`. */
+/** Implements etcd's method `KV.Range`, which reads a key or a range of keys. */
 import type { KvRecord, RevisionFilter } from '../../../kv/contract/operation.ts';
 import type { Draft } from '../../protobuf/message.ts';
 import type { RangeRequest, RangeResponse } from '../../schema/kv.ts';
@@ -13,7 +13,7 @@ export async function readRange(request: RangeRequest, call: Call): Promise<Draf
   return { ...response, header: headerOf(call, snapshot) };
 }
 
-/** Answers from the snapshot, whatever revision the request asks for. */
+/** Answers a range request by reading from `snapshot`. `request.revision` is ignored. */
 export async function rangeIn(
   snapshot: Snapshot,
   request: RangeRequest,
@@ -43,8 +43,9 @@ export async function rangeIn(
 }
 
 /**
- * Returns the response for the records in the range. They are in the order of their keys, which is descending if the
- * request asks for that. `count` is that of the range, whatever the limit and the bounds.
+ * Builds a range response by applying the request's revision filters, sort order and limit to `records`. `records` must
+ * be sorted by key: descending if the request sorts by descending key, otherwise ascending. `count` is the number of
+ * keys in the whole range, before the filters and the limit.
  */
 export async function select(
   records: readonly KvRecord[],
@@ -70,7 +71,10 @@ export async function select(
   };
 }
 
-/** Without an order, etcd takes the first keys up to the limit and one more, and then sorts these by the target. */
+/**
+ * Whether the limit is applied before sorting. If a request has no sort order and no revision filter, etcd reads only
+ * the first `limit + 1` keys, and then sorts those by `sort_target`.
+ */
 function cutsFirst(request: RangeRequest): boolean {
   return request.sort_order === 'NONE' && !isBounded(request);
 }
@@ -81,7 +85,10 @@ function isBounded(request: RangeRequest): boolean {
   return minMod !== 0 || maxMod !== 0 || minCreate !== 0 || maxCreate !== 0;
 }
 
-/** Nothing is below a negative upper bound. */
+/**
+ * Whether a record passes the request's filters on create and mod revision. A maximum of 0 means no limit, and a
+ * negative maximum matches no record.
+ */
 function isWithinBounds({ modRevision, createRevision }: KvRecord, request: RangeRequest): boolean {
   const { min_mod_revision: minMod, max_mod_revision: maxMod } = request;
   const { min_create_revision: minCreate, max_create_revision: maxCreate } = request;
@@ -93,7 +100,10 @@ function isWithinBounds({ modRevision, createRevision }: KvRecord, request: Rang
   );
 }
 
-/** Bounds that the node can apply. `select` applies all. */
+/**
+ * Converts the request's revision filters to a filter that the node applies while scanning. Negative bounds are dropped
+ * here; `select` later applies the exact bounds.
+ */
 function filterOf(request: RangeRequest): RevisionFilter | undefined {
   if (!isBounded(request)) return undefined;
   return {

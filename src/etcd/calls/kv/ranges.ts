@@ -1,17 +1,17 @@
-/** Ranges of keys, and records, in etcd's form and in Quorate's. */
+/** Converts key ranges and records between etcd's representation and Quorate's. */
 import type { Bytes, KeyRange, KvRecord } from '../../../kv/contract/operation.ts';
 import type { Draft } from '../../protobuf/message.ts';
 import type { KeyValue } from '../../schema/kv.ts';
 import { etcdError } from '../../contract/status.ts';
 
-/** The memory that a record or an event takes in the adapter, beside its key and value. */
+/** Estimated memory overhead of one record or watch event, in addition to its key and value. */
 export const RECORD_BYTES = 256;
 
 const TO_THE_END: Bytes = new Uint8Array(0);
 
 /**
- * An empty `end` means the single key, and a zero byte means all keys from `key` on. Returns null if the range cannot
- * contain a key.
+ * Converts etcd's `key` and `range_end` to a key range. An empty `end` selects only `key`. An `end` of one zero byte
+ * selects all keys from `key` on. Returns null if the range is empty.
  */
 export function rangeOf(key: Bytes, end: Bytes): KeyRange | null {
   if (key.length === 0) throw etcdError('emptyKey');
@@ -20,7 +20,7 @@ export function rangeOf(key: Bytes, end: Bytes): KeyRange | null {
   return Buffer.compare(end, key) > 0 ? { start: key, end } : null;
 }
 
-/** The same range, where an operation needs one that contains no key. */
+/** Like `rangeOf`, but returns an empty range instead of null. */
 export function rangeOrNothing(key: Bytes, end: Bytes): KeyRange {
   return rangeOf(key, end) ?? { start: key, end: key };
 }

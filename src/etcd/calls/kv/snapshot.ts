@@ -1,6 +1,6 @@
 /**
- * Reads at one revision. Quorate answers a range in pages, and etcd at once. So the pages after the first are read at
- * the revision of the first.
+ * Reads a consistent view of the store at one revision. Quorate returns a range in pages, but etcd clients expect a
+ * single response. All later pages are therefore read at the same revision as the first page.
  */
 import type {
   AnyQueryResult,
@@ -18,11 +18,11 @@ import { RECORD_BYTES } from './ranges.ts';
 
 const PRESENT = 0;
 const ONE_PAGE = 0;
-/** The most memory for the records of one range: some 400,000 small ones. */
+/** Memory limit for the records of one range response. It allows about 400,000 small records. */
 const RANGE_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface Wanted {
-  /** At most this many records. */
+  /** The maximum number of records to read. */
   readonly most: number;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
@@ -39,13 +39,16 @@ export class Snapshot {
   readonly #call: Call;
   readonly #isSerializable: boolean;
   #at: number;
-  /** Reports the size of the records so far. */
+  /** Reports the size of the buffered records to the node, which counts it against the client's memory limit. */
   #held: ((bytes: number) => void) | null = null;
-  /** Of the newest answer. */
+  /** The store's revision, as reported in the node's latest answer to a read. */
   revision: number;
   term = 0;
 
-  /** `at`: 0 for the revision of the first answer. `minRevision`: the state is known to have it. */
+  /**
+   * `at` is the revision to read; 0 means the revision that is current at the first read. `minRevision` is a revision
+   * that the node is already known to have applied.
+   */
   constructor(
     call: Call,
     { at, isSerializable, minRevision = 0 }: { at: number; isSerializable: boolean; minRevision?: number },
@@ -63,7 +66,7 @@ export class Snapshot {
     throw new QuorateError('INTERNAL', `a get was answered with ${got.type}`);
   }
 
-  /** Throws if the revision cannot be read. */
+  /** Checks that the snapshot's revision can be read. Throws if it is compacted or in the future. */
   async check(): Promise<void> {
     await this.#read({ type: 'get', keys: [] });
   }
@@ -104,7 +107,10 @@ export class Snapshot {
     }
   }
 
-  /** A response has all pages at once. Until it is complete, they count in the client's memory. */
+  /**
+   * Counts the `bytes` of the pages read so far against the client's memory limit, because they stay buffered until the
+   * whole response is sent. Throws if the range is too large or the call was cancelled.
+   */
   #gathered(bytes: number): void {
     const { link, signal } = this.#call;
     if (signal.aborted) throw new EtcdError(GRPC.CANCELLED, 'the client no longer waits');
@@ -144,7 +150,7 @@ export class Snapshot {
     const { result, revision, term } = await this.#call.link.read({
       type: 'read',
       timeoutMs: this.#call.timeoutMs,
-      // After the first answer the state has the revision, so any node may go on.
+      // Only the first read has to be linearizable. It fixes the revision, so later reads can use local state.
       level: this.#isSerializable || this.revision > 0 ? 'local' : 'linearizable',
       minRevision: this.revision,
       query: isPlain ? read : { type: 'past', revision: this.#at, read, filter },
@@ -157,7 +163,7 @@ export class Snapshot {
   }
 }
 
-/** The part of the range after the key; in reverse order, before it. */
+/** Returns the part of the range that remains to be scanned: the keys after `last`, or before it if `reverse`. */
 function behind({ start, end }: KeyRange, last: Bytes, reverse: boolean): KeyRange {
   return reverse ? { start, end: last } : { start: Buffer.concat([last, Buffer.of(0)]), end };
 }

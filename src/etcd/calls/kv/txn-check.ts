@@ -1,12 +1,18 @@
-/** Checks a transaction as etcd does, with the same errors in the same order. The node checks which keys it writes. */
+/**
+ * Validates a transaction as etcd does, with the same errors in the same order. A key that is written twice is not
+ * detected here, but by the state machine.
+ */
 import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
 import { type EtcdError, etcdError } from '../../contract/status.ts';
 import { checkPut } from './kv.ts';
 
-/** The most operations in one list. A nested transaction may use only what its parent has left. */
+/**
+ * Maximum length of a transaction's `compare`, `success` and `failure` lists. For a nested transaction, the limit is
+ * reduced by the length of its parent's longest list.
+ */
 const OPERATIONS_MAX = 128;
 
-/** Returns why etcd refuses the transaction, or null. */
+/** Validates a transaction. Returns the error with which etcd would reject it, or null if it is valid. */
 export function txnFlaw(
   { compare, success, failure }: TxnRequest,
   room: number = OPERATIONS_MAX,

@@ -1,9 +1,10 @@
 /**
- * `KV.Txn`. Each operation of etcd is one step of a transaction of Quorate.
+ * Implements etcd's method `KV.Txn`. Each etcd operation becomes one step of a Quorate transaction.
  *
- * The log is no place for large answers. So a range of keys is only counted there, and its records are read afterwards,
- * at the revision of the transaction. If a later operation of the transaction has written into the range, that is undone
- * in the answer, with the records that the operation has replaced.
+ * Range reads can return more data than the reply to a log entry should hold. The transaction therefore only counts the
+ * keys of a range, and the records are read afterwards, at the transaction's revision. That read also sees writes that
+ * came later in the same transaction. The adapter undoes those writes in the response, using the previous records that
+ * they returned.
  */
 import type {
   Compare,
@@ -40,12 +41,13 @@ export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft
   try {
     return { ...(await answer(call)), header: headerOf(call, { revision: reply.revision, term }) };
   } catch (error) {
-    // Reading its ranges has failed, but its writes have taken effect. This error keeps clients from repeating them.
+    // If the writes were committed and only reading the ranges failed, report a timeout. Clients do not retry a write
+    // after that error.
     throw history.hasChanges ? etcdError('timeoutByLeader') : error;
   }
 }
 
-/** As in etcd, the node may answer from its own state if every operation allows it. */
+/** Whether all operations are serializable reads. As in etcd, the node may then answer from its local state. */
 function isSerializable({ success, failure }: schema.TxnRequest): boolean {
   return [...success, ...failure].every((op) => op.request_range?.serializable === true);
 }
@@ -72,7 +74,10 @@ async function run(
   throw new QuorateError('INTERNAL', `a transaction was answered with ${result.type}`);
 }
 
-/** `read`: the ranges that earlier operations read. Those of this transaction are added. */
+/**
+ * Converts an etcd transaction to a Quorate transaction. `read` collects the ranges that are read, so that a later
+ * write into one of them can be made to return the records that it replaces.
+ */
 function operationOf({ compare, success, failure }: schema.TxnRequest, read: KeyRange[]): TxnOperation {
   const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => stepOf(op, read));
   return {
@@ -126,7 +131,10 @@ function writeOf({
   return { type: 'delete', target: rangeOrNothing(key, end), conditions: [], returnPrevious };
 }
 
-/** Also lets the node check the right to read the range, and that the revision can be read. */
+/**
+ * Converts a range read to a transaction step. For a range of several keys, the step only counts them, and the records
+ * are fetched later. The step still makes the node check the read permission and the requested revision.
+ */
 function rangeStep({ key, range_end: end, revision }: schema.RangeRequest, read: KeyRange[]): TxnStep {
   const range = rangeOrNothing(key, end);
   if (range.end !== null && revision <= 0) read.push(range);
@@ -139,16 +147,16 @@ function rangeStep({ key, range_end: end, revision }: schema.RangeRequest, read:
 
 interface Write {
   readonly target: KeyRange;
-  /** The records that it replaced or deleted. */
+  /** The records that this write replaced or deleted. */
   readonly previous: readonly KvRecord[];
 }
 
-/** What the executed steps have written, in their order. */
+/** The writes that a transaction has executed, in order. */
 class History {
   readonly writes: Write[] = [];
   readonly revision: number;
   readonly hasChanges: boolean;
-  /** After the last write so far. */
+  /** The store's revision after the writes that have been added so far. */
   #reached: number;
 
   constructor(reply: TxnReply) {
@@ -172,7 +180,7 @@ function hasChanged(result: StepResult): boolean {
   return result.type === 'put' || (result.type === 'delete' && result.deleted > 0);
 }
 
-/** Makes a response once all writes of the transaction are known. */
+/** A function that builds a response. It is called only after all writes of the transaction have been collected. */
 type Answer<T> = (call: Call) => Promise<Draft<T>>;
 
 function answerTo(
