@@ -7,7 +7,10 @@ import { run } from './program.ts';
 import { nobodyReads, stopPrinting } from './terminal/stopping.ts';
 import { QuorateError } from '../server/cli-exports.ts';
 
-/** How long to wait at exit for standard output to be read, as in `quorate scan | less`: the longest timer delay. */
+/**
+ * How long to wait at exit for standard output to be read, as in `quorate scan | less`. This is the longest delay that
+ * a timer accepts, so in practice there is no limit.
+ */
 const RESULT_MS = 2 ** 31 - 1;
 /**
  * How long to wait at exit for standard error to be read. It is short, since a supervisor may be waiting for the exit.

@@ -52,7 +52,7 @@ export function buildProgram(io: Io, ends: (code: number) => void): Command {
         'quorate demo starts a cluster on this machine to try it.',
     )
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')
-    // Program options count only before the command. Otherwise `quorate put key -V` would print the version.
+    // Accept global options only before the command name. Otherwise `quorate put key -V` would print the version.
     .enablePositionalOptions()
     .helpCommand('help [COMMAND]', 'help for a command')
     .addHelpText('after', PROGRAM_HELP);
@@ -94,7 +94,7 @@ async function interruptible(task: (interrupt: AbortSignal) => Promise<void>): P
   try {
     await task(interrupt.signal);
   } catch (error) {
-    // If the output is no longer read, ignore the errors of calls that were aborted for that reason, but no others.
+    // If standard output was closed by its reader, ignore the errors of calls that were aborted as a result.
     if (nobodyReads.aborted && isGivenUp(error)) return;
     if (nobodyReads.aborted) throw error;
     // An interrupted call can fail in many ways. The user only needs to know that it was interrupted.
@@ -127,7 +127,7 @@ function helpFor(program: Command, argv: readonly string[]): string {
     path.push(word);
     ({ commands } = command);
   }
-  // Detect options before the command, as in `quorate --endpoints … get k`, which other tools accept.
+  // Detect options that precede the command, as in `quorate --endpoints … get k`. Other tools accept that order.
   const late = path.length === 1 ? argv.find((word) => named(commands, word) !== undefined) : undefined;
   if (late !== undefined) return `options come after the command: quorate ${late} …`;
   return `${path.join(' ')} --help lists the ${commands.length === 0 ? 'options' : 'commands'}`;
@@ -140,7 +140,8 @@ function named(commands: readonly Command[], word: string): Command | undefined 
 /** Whether errors should be printed as JSON. It scans the raw arguments, because parsing them may be what failed. */
 function wantsJson(argv: readonly string[], io: Io): boolean {
   const line = linesOf(argv);
-  // Match only format names, because `--output` names a folder in `snapshot restore`. The last flag wins.
+  // Find the last `-o` or `--output` flag. Match only format names, because in `snapshot restore` the value of
+  // `--output` is a folder.
   const given = [...line.matchAll(/^(?:-o=?|--output=|-o\n|--output\n)(table|json|raw)$/gm)].at(-1)?.[1];
   return (given ?? io.env['QUORATE_OUTPUT']) === 'json';
 }

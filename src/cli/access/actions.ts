@@ -16,8 +16,8 @@ export async function checkRules(out: Output, file: string): Promise<void> {
 }
 
 /**
- * Prints whether the access rules in `file` give a client a right, and returns the exit code. `named` is the client,
- * such as `cert:app`. `right` is written as in a rule, such as `['read', 'config/*']`.
+ * Implements `access can`: prints whether the rules in `file` grant a client a permission, and returns the exit code.
+ * `named` is the client, such as `cert:app`. `right` is the permission in rule syntax, such as `['read', 'config/*']`.
  */
 export async function answerCan(
   out: Output,
@@ -32,7 +32,7 @@ export async function answerCan(
   if (caller === null) {
     throw new QuorateError('INVALID_ARGUMENT', `"${named}" is not a caller, such as cert:app or token:ci`);
   }
-  // The question is parsed as if it were a rule, since both have the same syntax.
+  // Parse the client and the requested permission with the parser for access rules, since the syntax is the same.
   const asked = AccessRules.parse([caller, ...right.map(quoted)].join(' '), 'the question');
   const denial = rules.rightsOf(caller)?.refusalOf(asked.rules.flatMap(({ grants }) => grants)) ?? null;
   const lines = rules.rulesFor(caller).map(({ line }) => line);

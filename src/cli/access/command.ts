@@ -1,4 +1,4 @@
-/** `access`: checks access rules, and says what a caller may do by them. */
+/** Defines `access`, which validates a file of access rules and shows what the rules allow a given client to do. */
 import type { Command } from 'commander';
 import { addOutputFlag, outputFor } from '../command/client-session.ts';
 import type { ClientFlags } from '../command/client-session.ts';

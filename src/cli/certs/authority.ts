@@ -1,5 +1,6 @@
 /**
- * The certificate authority (CA) in the folder of `quorate certs`. It was created there, or belongs to the operator.
+ * Loads or creates the certificate authority (CA) in the output folder of `quorate certs`. An existing CA may come from
+ * an earlier run, or may have been put there by the operator.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';

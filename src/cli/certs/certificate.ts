@@ -18,7 +18,7 @@ export interface Owned {
 export interface Subject {
   readonly name: string;
   readonly use: 'authority' | 'node' | 'client';
-  /** The host names and addresses under which clients and nodes connect to the owner. */
+  /** The host names and IP addresses for which the certificate is valid (its subject alternative names). */
   readonly hosts: readonly string[];
   /** When the certificate expires, in milliseconds since 1970. */
   readonly endsAt: number;
@@ -120,8 +120,8 @@ function extensions(
     (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: plainIp(host) }),
   );
   return [
-    // An authority signs certificates and revocation lists, but cannot create other authorities. Other certificates
-    // sign handshakes.
+    // A CA certificate may sign certificates and revocation lists, but not intermediate CAs. Node and client
+    // certificates may only sign TLS handshakes.
     critical(
       x509.id_ce_basicConstraints,
       new x509.BasicConstraints(isAuthority ? { cA: true, pathLenConstraint: 0 } : {}),

@@ -6,7 +6,7 @@ import { applyVariables, callFlag, filePath, wholeNumber } from '../command/flag
 import type { Io } from '../terminal/io.ts';
 import type { CertsFlags } from './make.ts';
 
-/** Most days of validity: Apple's systems refuse server certificates that are valid for longer. */
+/** Maximum validity of a certificate in days. Apple's systems reject server certificates that are valid for longer. */
 const DAYS_MAX = 825;
 const DAYS = 730;
 

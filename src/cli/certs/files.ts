@@ -15,7 +15,8 @@ export async function write(file: string, text: string): Promise<void> {
   const beside = `${file}.new`;
   try {
     await writeFile(beside, text, { mode: 0o600 });
-    // `writeFile` applies `mode` only to a new file, and a temporary file may be left over from an earlier run.
+    // Set the mode explicitly. `writeFile` applies `mode` only when it creates the file, and the temporary file may be
+    // left over from an earlier run.
     await chmod(beside, 0o600);
     await rename(beside, file);
   } catch (cause) {

@@ -20,7 +20,7 @@ const OWN_MACHINE = ['localhost', '127.0.0.1', '::1'];
 
 type Owner = Omit<Subject, 'endsAt'>;
 
-/** Issues a certificate for each node and client. An existing CA is reused, so running it again renews them. */
+/** Issues a certificate for each node and client. An existing CA is reused, so a second run renews the certificates. */
 export async function makeCertificates(out: Output, flags: CertsFlags): Promise<void> {
   const { output } = flags;
   const owners = ownersIn(flags);
@@ -78,8 +78,8 @@ function ownersIn({ peers: members, names, clients }: CertsFlags): readonly Owne
 }
 
 /**
- * Refuses to turn a client into a node or the reverse: a node does not start with a client's certificate, and a client
- * with a node's certificate is refused.
+ * Throws if a node's certificate would be replaced by a client certificate, or the reverse. A node cannot start with a
+ * client certificate, and nodes reject a client that presents a node certificate.
  */
 async function refuseOtherUse(output: string, owner: Owner): Promise<void> {
   const file = path.join(output, owner.name, TLS_FILES.cert);

@@ -1,4 +1,7 @@
-/** The address and credentials of a cluster, from flags or variables, for the SDK and for HTTP requests. */
+/**
+ * Holds a cluster's endpoints and credentials, as given by flags or environment variables, and sends HTTP requests to
+ * its nodes.
+ */
 import { request } from 'node:http';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { request as requestSecurely } from 'node:https';
@@ -51,7 +54,7 @@ export async function refusalOf(
   for await (const chunk of response) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
   const text = Buffer.concat(chunks).toString('utf8');
   const told = parsed(text);
-  // The outcome is set to `not-applied`, so that the user is not warned about a write that may have been applied.
+  // Set the outcome to `not-applied`. Otherwise the error would wrongly warn that a write may have taken effect.
   if (told !== null) return new QuorateError(told.code, told.message, { outcome: 'not-applied' });
   const message = `it answers HTTP ${response.statusCode}: ${text.trim()}`;
   return new QuorateError('UNAVAILABLE', message, { details });

@@ -1,4 +1,6 @@
-/** Prints the nodes of a cluster as a table. Below it, a line for each node that does not serve says why. */
+/**
+ * Prints the nodes of a cluster as a table. Below the table, it prints the reason for each node that is not serving.
+ */
 import { stateOf } from './status.ts';
 import type { ClusterReport, KnownStatus, NodeReport } from './status.ts';
 import { type Column, fittingColumns } from '../terminal/columns.ts';
@@ -54,7 +56,7 @@ export async function showStatus(out: Output, report: ClusterReport): Promise<vo
   await out.many(
     pick(COLUMNS.map(({ name }) => name)),
     rows.map((row) => ({ ...row, cells: pick(row.cells) })),
-    // The last column is an address that people copy, so it is never cut.
+    // Set no width limit, so that the address in the last column is never truncated and can be copied.
     Number.POSITIVE_INFINITY,
   );
   if (out.format !== 'table') return;

@@ -1,4 +1,4 @@
-/** Asks every node for its status over HTTP, which also works without a majority. */
+/** Requests the status of every node over HTTP. This works even if the cluster has no quorum. */
 import type { IncomingMessage } from 'node:http';
 import * as v from 'valibot';
 import { QuorateError, formatEndpoint, parseEndpoints, tlsFailure } from '../../server/cli-exports.ts';
@@ -120,8 +120,8 @@ function reasonOf(error: unknown): string {
 }
 
 /**
- * Requests the status from the given endpoints, and then from all members that they list. `homes` maps client addresses
- * to node ids, for naming nodes that do not answer.
+ * Requests the status from the given endpoints, and then from all members that those nodes list. `homes` maps client
+ * addresses to node ids, so that the report can name a node that does not answer.
  */
 export async function askCluster(
   reach: Reach,
@@ -140,8 +140,8 @@ export async function askCluster(
 }
 
 /**
- * Combines the answers into a report with one entry for each node. An address that did not answer is reported only if a
- * member is missing; otherwise it was just a second address of a node. Throws if no node answered.
+ * Combines the answers into a report with one entry for each node. Throws if no node answered. If all members answered,
+ * addresses that did not answer are ignored, because they can only be alternative addresses of those members.
  */
 export function reportOf(answers: readonly Answer[], homes: ReadonlyMap<string, string>): ClusterReport {
   const up = distinct(answers);
@@ -178,8 +178,8 @@ export function votersIn(report: ClusterReport): readonly NodeReport[] {
 }
 
 /**
- * Returns `learner` or `leaving` for a member without a vote. For others it returns the role if the node serves, its
- * phase if it does not, or `down`.
+ * Returns a node's state for display. A non-voting member is `learner` or `leaving`. A voter is `down` if it did not
+ * answer. Otherwise the state is its Raft role if it is serving, or its phase (such as `starting`) if it is not.
  */
 export function stateOf(report: ClusterReport, { id, status }: NodeReport): string {
   const part = membersIn(report).find((member) => member.id === id)?.role ?? 'voter';
@@ -218,7 +218,8 @@ function missing(
   const others = silent.filter(({ client }) => !known.has(client));
   return ids.map((id) => {
     const home = silent.find(({ client }) => known.get(client) === id);
-    // If exactly one member is missing and exactly one unknown address is silent, assume that it is the member's.
+    // If exactly one member did not answer, and exactly one unidentified address did not answer, assume that the
+    // address belongs to that member.
     const found = home ?? (ids.length === 1 && others.length === 1 ? others[0] : undefined);
     if (found !== undefined) return { id, client: found.client, status: null, error: found.error };
     const tried = others.map(({ client, error }) => `${client} ${error}`).join(', ');

@@ -1,4 +1,4 @@
-/** The flag `--caller NAME`, for commands about the sessions, leases and fences of a caller. */
+/** The flag `--caller NAME`, which selects all sessions, leases or fenced prefixes that one client identity owns. */
 import type { Command, Option } from 'commander';
 import { callFlag } from './flags.ts';
 
@@ -10,7 +10,10 @@ export function callerFlag(what: string): Option {
   return callFlag('--caller <NAME>', `${what}: cert:NAME, token:NAME or address:IP`);
 }
 
-/** Returns either the single item `one` or the `--caller` name. Reports a usage error unless exactly one is given. */
+/**
+ * Returns what a command should act on: the single item `one`, or all items of the client `caller`. Reports a usage
+ * error unless exactly one of the two is given.
+ */
 export function oneOrAll<T>(
   command: Command,
   one: T | undefined,

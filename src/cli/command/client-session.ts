@@ -50,7 +50,10 @@ export function addClientFlags(command: Command): Command {
   return addOutputFlag(command);
 }
 
-/** Returns the flags after environment variables are applied, and an output for `-o`. */
+/**
+ * Reads the shared client flags and their environment variables. Returns the connection settings, the timeout, and an
+ * `Output` in the format that `-o` selects.
+ */
 export function readClientFlags(
   command: Command,
   io: Io,
@@ -84,7 +87,7 @@ export async function withClient(
   // With `lazy`, the first call connects, so a single timeout covers connecting and that call.
   const db = await connect(reach.endpoints, { ...credentials(reach), timeoutMs, lazy: true });
   const stdin = async (): Promise<Uint8Array> => {
-    // Check that the cluster answers before the user types a value.
+    // Read an arbitrary key first, so that an unreachable cluster is reported before the user types a value.
     await db.get('-', { level: 'local' });
     return await valueFrom(io, signal);
   };
@@ -102,7 +105,7 @@ export async function withClient(
   }
 }
 
-/** After this time without the end of standard input, a notice is printed. Most piped programs finish sooner. */
+/** If standard input is still open after this time, a notice is printed. Most programs in a pipe finish sooner. */
 const SILENT_MS = 2_000;
 
 async function valueFrom({ stdin, stderr }: Io, signal: AbortSignal): Promise<Uint8Array> {

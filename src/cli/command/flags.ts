@@ -25,13 +25,16 @@ export function flag(
   return option;
 }
 
-/** Makes `applyVariables` ignore the option's variable when `typed` returns true for the command line's flags. */
+/**
+ * Makes `applyVariables` ignore the option's environment variable under a condition. The condition, `typed`, is called
+ * with the flags that were given on the command line.
+ */
 export function unless(option: Option, typed: (flags: Readonly<Record<string, unknown>>) => boolean): Option {
   overruled.set(option, typed);
   return option;
 }
 
-/** Defines a flag without a variable. */
+/** Defines a flag that has no environment variable. */
 export function callFlag(flags: string, about: string, parse?: (text: string) => unknown): Option {
   const option = new Option(flags, about);
   if (parse !== undefined) option.argParser(parse);
@@ -54,7 +57,7 @@ export function applyVariables(command: Command, env: Readonly<Record<string, st
 
 function valueOf(option: Option, variable: string, text: string): unknown {
   try {
-    // For Commander, a flag like `--no-shell` is not a boolean option.
+    // Check `negate` too, because Commander's `isBoolean` is false for negated flags such as `--no-shell`.
     if (option.isBoolean() || option.negate) return option.negate !== toggle(text);
     return option.parseArg === undefined ? text : option.parseArg(text, undefined);
   } catch (error) {

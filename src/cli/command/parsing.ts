@@ -7,7 +7,10 @@ import type { Io } from '../terminal/io.ts';
 const HELP_WIDTH = 100;
 const HELP_WIDTH_MAX = 110;
 
-/** Makes Commander throw instead of exiting, and write to `io`. Call it before adding commands, which inherit this. */
+/**
+ * Makes Commander write to `io` and throw instead of exiting. Call this before adding commands, because they copy the
+ * configuration when they are created.
+ */
 export function configureParsing(program: Command, io: Io): void {
   program
     .exitOverride()

@@ -10,7 +10,7 @@ export interface KeySession {
   readonly stdin: () => Promise<Uint8Array>;
   /** Prints a message that is not a result. */
   readonly say: (line: string) => void;
-  /** Aborts when the user interrupts the command. null in the shell of `demo`, where Ctrl-C ends everything. */
+  /** Aborts when the user interrupts the command. It is null in the `demo` shell, where Ctrl-C stops the whole demo. */
   readonly interrupt: AbortSignal | null;
   /** Sets an exit code other than 0 without an error message. */
   readonly ends: (code: ExitCode) => void;

@@ -16,7 +16,7 @@ import type { Death } from './node-process.ts';
 import type { NodePlan } from './ports.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
-/** A node that has not stopped within this time is killed. It is enough to transfer leadership and shut down. */
+/** A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut down. */
 const STOP_TIMEOUT_MS = 10_000;
 
 interface DemoClusterParts {
@@ -45,7 +45,7 @@ export class DemoCluster {
     return `quorate://${this.endpoints.join(',')}`;
   }
 
-  /** Whether enough nodes are running for a majority, also if they are still starting. */
+  /** Whether a majority of the node processes is running. Nodes that are still starting count as running. */
   get hasMajority(): boolean {
     return 2 * this.nodes.filter(({ alive }) => alive).length > this.nodes.length;
   }
@@ -104,7 +104,7 @@ export class DemoCluster {
   }
 }
 
-/** The memory allocator's settings that cluster/README.md recommends: huge pages, and freed memory is kept. */
+/** The glibc malloc settings that cluster/README.md recommends: use huge pages, and keep freed memory for reuse. */
 const MALLOC = [
   'glibc.malloc.hugetlb=1',
   'glibc.malloc.trim_threshold=268435456',

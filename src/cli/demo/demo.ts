@@ -27,7 +27,7 @@ export async function demo(flags: DemoFlags, io: Io): Promise<ExitCode> {
     folder: folder.path,
     env: process.env,
     died: (node, death) => {
-      // If a node ends before the start is complete, `start` rejects with the reason.
+      // Report a node's exit only after startup. During startup, `cluster.start` rejects with the reason instead.
       if (started) say(obituary(node, death));
     },
   });

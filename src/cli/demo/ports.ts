@@ -14,7 +14,7 @@ const HOST = '127.0.0.1';
 const STRIDE = 10;
 const PORT_MAX = 65_535;
 
-/** Node i uses `port` + 10 i for clients, and the next port for other nodes. */
+/** Assigns ids and ports. Node `i`, counted from 0, serves clients on `port + 10 * i` and peers on the next port. */
 export function planNodes(count: number, port: number): readonly NodePlan[] {
   const highest = port + STRIDE * (count - 1) + 1;
   if (highest > PORT_MAX) {

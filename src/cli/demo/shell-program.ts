@@ -35,7 +35,7 @@ export const SHELL_COMMANDS: readonly string[] =
     ' ',
   );
 
-/** How long `restart` waits for a node to serve: `withoutMajorityMs` if too few nodes are running, else `mostMs`. */
+/** How long `restart` waits for a node to serve: `mostMs` normally, `withoutMajorityMs` if no majority is running. */
 const RESTART_WAIT = { withoutMajorityMs: 5_000, mostMs: 60_000 };
 
 export function shellProgram(context: ShellContext): Command {

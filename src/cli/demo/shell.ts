@@ -37,8 +37,8 @@ export class Shell {
   }
 
   /**
-   * Runs commands until the input ends or the user exits. `interrupt` is called for a Ctrl-C on an empty line or during
-   * a command, which ends the demo.
+   * Runs commands until the input ends or the user exits. If the user presses Ctrl-C on an empty line or during a
+   * command, it calls `interrupt`, which stops the demo.
    */
   async run(context: Omit<ShellContext, 'say' | 'leave' | 'io'>, interrupt: () => void): Promise<ShellEnd> {
     const say = (line: string): void => this.say(line);
@@ -123,7 +123,9 @@ export class Shell {
   }
 }
 
-/** Replaces the hint of availability errors: in a demo they mean that the user has stopped nodes. */
+/**
+ * Gives UNAVAILABLE and NO_QUORUM errors a hint about `restart`: in a demo they mean that the user has stopped nodes.
+ */
 function advisedInDemo(error: QuorateError): QuorateError {
   if (error.code !== 'UNAVAILABLE' && error.code !== 'NO_QUORUM') return error;
   return withHint(error, 'restart NODE starts a stopped node');

@@ -18,7 +18,7 @@ export function versions({ present }: ClusterFacts): readonly Finding[] {
 export function settings({ present }: ClusterFacts): readonly Finding[] {
   const names = new Set(present.flatMap(({ facts }) => Object.keys(facts.settings)));
   return [...names].toSorted().flatMap((name): readonly Finding[] => {
-    // A node whose version lacks the setting is not compared.
+    // Group the nodes by their value of this setting. Nodes whose version does not have the setting are left out.
     const by = byValue(present, ({ facts }) => facts.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
@@ -47,15 +47,16 @@ export function accessRules({ present }: ClusterFacts): readonly Finding[] {
 }
 
 /**
- * Finds so many voters on one host that its failure would stop the cluster. Hosts are compared by peer address, so a
- * machine with two addresses is not recognized.
+ * Reports a host that runs so many voters that its failure would cost the cluster its quorum. Hosts are identified by
+ * their peer address, so a machine with two addresses counts as two hosts.
  */
 export function machines({ present, size }: ClusterFacts): readonly Finding[] {
   const members = present[0]?.facts.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
   const [host = '', nodes = []] = [...by].toSorted(([, a], [, b]) => b.length - a.length)[0] ?? [];
-  // Skip clusters of one or two nodes, which need every machine anyway, and those that survive the loss of any host.
+  // Report nothing if the cluster survives the loss of any one host. Also skip clusters of one or two nodes, which
+  // cannot tolerate a failure wherever they run.
   if (size < 3 || size - nodes.length > Math.floor(size / 2)) return [];
   const command = 'quorate start --help';
   if (isLoopback(host)) {

@@ -45,13 +45,16 @@ export interface Diagnosis {
   readonly findings: readonly Finding[];
 }
 
-/** Most examinations in one run. At one a second, this outlasts `settledMs` for nodes that have just started. */
+/**
+ * Maximum number of times that one `doctor` run polls the cluster. At one poll per second, this is longer than the
+ * `settledMs` threshold, during which a node counts as just started.
+ */
 const LOOKS_MAX = 12;
 
 /**
- * Examines the cluster until two examinations in a row agree. This leaves out problems that pass by themselves, such as
- * an election, a restart or a short peak of load. If nodes have only just started, it continues until they have
- * settled.
+ * Polls the cluster until every problem found was also seen in the previous poll. This filters out transient problems,
+ * such as an election, a restart or a short load peak. If there are problems and a node has just started, polling
+ * continues until that node's uptime reaches the `settledMs` threshold.
  */
 export async function diagnose(
   look: () => Promise<ClusterReport>,

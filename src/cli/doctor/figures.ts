@@ -5,7 +5,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** Formats a duration in the largest unit that gives at least 2: `90 s`, `3 h`. */
+/** Formats a duration, such as `90 s` or `3 h`. Uses the largest unit in which the number is at least 2. */
 export function duration(ms: number): string {
   const [unit, each] = UNITS.find(([, length]) => ms >= 2 * length) ?? ['ms', 1];
   return `${Math.round(ms / each)} ${unit}`;

@@ -4,7 +4,7 @@ import { reachLine } from './commands.ts';
 import type { ClusterFacts, Present } from './cluster-facts.ts';
 
 export function links(patient: ClusterFacts): readonly Finding[] {
-  // A node that is starting has not connected yet.
+  // Skip nodes that are still starting, because they have not connected to their peers yet.
   const nodes = patient.present.filter(({ facts }) => facts.phase !== 'starting');
   return nodes.flatMap((one, place) =>
     nodes.slice(place + 1).flatMap((other) => between(patient, one, other)),

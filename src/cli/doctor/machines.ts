@@ -31,8 +31,8 @@ function slowLoop(node: Present): readonly Finding[] {
 }
 
 /**
- * How many scheduling delays a sync's measured time includes on a busy machine: one each for the thread that syncs, the
- * kernel's thread, and the node's event loop.
+ * On a busy machine, the measured time of a disk sync includes this many scheduling delays: one each for the syncing
+ * thread, the kernel's thread, and the node's event loop.
  */
 const LATE_FOR_A_SYNC = 3;
 
@@ -108,7 +108,10 @@ function damage({ present }: ClusterFacts): readonly Finding[] {
   });
 }
 
-/** Finds nodes whose wall clock differs from the median of all nodes. This machine's clock may be wrong, too. */
+/**
+ * Finds nodes whose wall clock differs from the median of all nodes. The local clock is not used as the reference,
+ * because it may be wrong too.
+ */
 export function clocks({ present }: ClusterFacts): readonly Finding[] {
   const told = present.flatMap(({ id, clock, facts }) => (clock === null ? [] : [{ id, ...clock, facts }]));
   const middle = told.toSorted((a, b) => a.aheadMs - b.aheadMs)[Math.floor(told.length / 2)];

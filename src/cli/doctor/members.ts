@@ -36,7 +36,7 @@ export function quorum(patient: ClusterFacts): readonly Finding[] {
   ];
 }
 
-/** Returns the command of the finding about node `id`, or `quorate status` if there is no such finding. */
+/** Returns the command that is recommended to fix node `id`, or `quorate status` if no problem was found with it. */
 function remedyFor(patient: ClusterFacts, id: string | undefined): string {
   const own = [...missing(patient), ...unfit(patient)].find(({ nodes }) => nodes[0] === id);
   return own?.command ?? 'quorate status';
@@ -124,7 +124,8 @@ function behind({ present }: ClusterFacts, { id, facts }: Present): readonly Fin
 export function wrongStates({ present }: ClusterFacts): readonly Finding[] {
   const undecided = present.flatMap(({ facts: { integrity } }): readonly Finding[] => {
     if (integrity.undecided === null) return [];
-    // A running node refuses to make a backup of a state that may be wrong.
+    // Recommend saving each node's data while it is stopped, because a running node refuses to back up a state that may
+    // be wrong.
     const command = `quorate snapshot save NODE.snapshot --data ${DATA}   # for each node, after stopping it; then decide which to restore`;
     return [{ cause: 'state-undecided', nodes: [], what: integrity.undecided, command }];
   });

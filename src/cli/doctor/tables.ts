@@ -16,8 +16,8 @@ const TABLES = [
 ] as const;
 
 /**
- * Returns the table usage from the node that has applied most entries. The tables are replicated, so one node is
- * enough.
+ * Returns the counts of sessions, leases and fenced prefixes from the most up-to-date node. They are replicated state,
+ * so one node is enough.
  */
 function tablesOf({ present }: ClusterFacts): Tables | null {
   const [newest] = present.toSorted((a, b) => b.facts.appliedIndex - a.facts.appliedIndex);

@@ -25,7 +25,8 @@ export interface ClientImpact {
 }
 
 /**
- * Summarizes the calls that were open at `from` or began later. The gap is measured from the last answer before `from`:
+ * Summarizes the calls that were in progress at the time `from` or began later. A gap between answers that spans `from`
+ * is measured in full, starting at the last answer before `from`:
  *
  *   answers   │ │ │ │      │ │ │ │
  *                    ^ from
@@ -37,7 +38,7 @@ export function felt(calls: readonly Call[], from: number): ClientImpact {
   const last = answersOf(calls)
     .filter((at) => at < from)
     .at(-1);
-  // If the last calls failed, the gap lasts until they failed.
+  // Find when the last call ended. If the final calls failed, the gap without answers extends to that time.
   const end = later.reduce((at, { endedAt }) => Math.max(at, endedAt), from);
   const [first] = answersOf(later.filter(({ begunAt }) => begunAt >= from));
   return {

@@ -12,7 +12,7 @@ interface DrillFlags {
   readonly dryRun?: boolean;
 }
 
-/** `reachOf` returns the address and credentials of a command's cluster. */
+/** Defines `drill` and `report`. `reachOf` returns the endpoints and credentials that a command's flags specify. */
 export function addDrill(
   parent: Command,
   run: RunWithSession,

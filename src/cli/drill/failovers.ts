@@ -9,7 +9,7 @@ const recordSchema = v.object({
   fromTerm: v.number(),
   to: v.string(),
   term: v.number(),
-  /** This and the next two times are milliseconds since the old leader was last heard from. */
+  /** `noticedMs`, `electedMs` and `servedMs` are measured from the last contact with the old leader. */
   noticedMs: v.number(),
   electedMs: v.number(),
   /** When the new leader could answer requests: the time without service. */
@@ -37,7 +37,7 @@ export async function failoversIn(
 
 export interface Reliability {
   readonly count: number;
-  /** From the first failover on record until now; null if there is none. */
+  /** The time from the first recorded failover until now; null if no failover is recorded. */
   readonly periodMs: number | null;
   /** The mean time of service between two failovers. */
   readonly mtbfMs: number | null;
@@ -48,8 +48,8 @@ export interface Reliability {
 }
 
 /**
- * Computes MTBF, MTTR and availability. The period starts at the first failover, so it has as many intervals of service
- * as outages:
+ * Computes the mean time between failures (MTBF), the mean time to recovery (MTTR) and the availability. The measured
+ * period starts at the first failover, so it has equally many outages and intervals of uptime:
  *
  *   ▁▁▔▔▔▔▔▔▔▔▁▔▔▔▔▔▔▁▁▁▔▔▔▔▔▔▔▔▔ now      ▁ without service
  */

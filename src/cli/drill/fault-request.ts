@@ -38,7 +38,10 @@ export async function mayBegin(reach: Reach, client: string, order: Order): Prom
   await answerTo(reach, client, order, true);
 }
 
-/** Starts the fault on the leader, which fails as soon as this resolves. Rejects with DRILL_REFUSED if it refuses. */
+/**
+ * Asks the leader to inject the drill's fault. The fault begins when this resolves. Rejects with DRILL_REFUSED if the
+ * leader refuses.
+ */
 export async function begin(reach: Reach, client: string, order: Order): Promise<Begun> {
   return v.parse(v.pipe(v.string(), v.parseJson(), begunSchema), await answerTo(reach, client, order, false));
 }

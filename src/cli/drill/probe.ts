@@ -8,7 +8,9 @@ import type { Call } from './client-impact.ts';
  * is negligible for a cluster.
  */
 const EVERY_MS = 25;
-/** Most calls that the probe keeps open. A session allows no more writes in flight than this. */
+/**
+ * Maximum number of calls that the probe has in flight. A client session allows no more concurrent writes than this.
+ */
 const OPEN_MAX = 1_000;
 /**
  * Time to live of the lease on the probe's keys, so that they are deleted if this process dies. It must outlast a
@@ -31,7 +33,7 @@ export class Probe {
   readonly reads: Call[] = [];
   /** The number of reads that missed a write that was acknowledged before they began. */
   stale = 0;
-  /** The longest pause of this process itself. The measured times may be too long by this much. */
+  /** The longest stall of this measuring process. The measured times may be too long by up to this amount. */
   pausedMs = 0;
   readonly #db: Db;
   readonly #lease: Lease;

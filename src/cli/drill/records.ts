@@ -12,17 +12,17 @@ const feltSchema = v.object({
   slowestMs: v.number(),
 });
 
-/** What the clients of the drill measured. docs/metrics.md has what nodes measure themselves. */
+/** The results of a drill, as measured by its test clients. For the nodes' own measurements, see docs/metrics.md. */
 const measuredSchema = v.object({
   noticedMs: v.nullable(v.number()),
   electedMs: v.nullable(v.number()),
   leader: v.nullable(v.string()),
   /**
-   * The longest interruption for a client: the slowest call, or the longest gap between answers to its writes or its
-   * reads.
+   * The recovery time (RTO) that a client saw: the duration of the slowest call, or the longest gap between successful
+   * writes or between successful reads, whichever is greater.
    */
   rtoMs: v.number(),
-  /** The longest time without an answer before the fault. */
+  /** The baseline for comparison: the longest gap between answers before the fault was injected. */
   usualGapMs: v.number(),
   /**
    * Number of writes that were acknowledged during the whole drill. `lostWrites` counts those of them that are missing.

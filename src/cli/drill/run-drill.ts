@@ -97,7 +97,10 @@ async function conduct(
   }
 }
 
-/** Waits until all nodes run and agree. Returns null then, or what is still wrong after `WHOLE_AGAIN_MS`. */
+/**
+ * Waits until the cluster is healthy again, and returns null. If it is still unhealthy after `WHOLE_AGAIN_MS`, returns
+ * the reason.
+ */
 async function wholeAgain(reach: Reach, interrupt: AbortSignal | null): Promise<string | null> {
   const until = performance.now() + WHOLE_AGAIN_MS;
   for (;;) {
@@ -108,7 +111,8 @@ async function wholeAgain(reach: Reach, interrupt: AbortSignal | null): Promise<
 }
 
 /**
- * Waits for `ms`. If the user interrupts, rejects with ABORTED and `outcome`, which says whether the fault has begun.
+ * Sleeps for `ms`. If the user interrupts, rejects with an ABORTED error that carries `outcome`, which tells the user
+ * whether the drill's fault was already injected.
  */
 async function passed(
   ms: number,

@@ -148,7 +148,7 @@ const UNITS = [
   ['second', 1_000],
 ] as const;
 
-/** Formats a duration in the largest unit that gives at least 2. */
+/** Formats a duration, such as `90 seconds`. Uses the largest unit in which the number is at least 2. */
 export function agoOf(ms: number): string {
   const [name, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['second', 1_000];
   const count = Math.floor(ms / unitMs);

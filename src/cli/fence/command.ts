@@ -46,7 +46,7 @@ export function addFence(parent: Command, run: RunWithSession): readonly Command
   ];
 }
 
-/** The flag `--fence`, for writes. */
+/** Defines the flag `--fence`, which lets a write succeed only while the given lock holder still holds its lock. */
 export function fenceFlag(): Option {
   return callFlag(
     '--fence <TICKET>',
@@ -55,7 +55,10 @@ export function fenceFlag(): Option {
   );
 }
 
-/** Parses a ticket's key in the form that `scan '~lock/'` prints. */
+/**
+ * Parses a ticket (the key of a lock's holder or waiter), such as `~lock/nightly#0000000000000042`, into the lock's key
+ * prefix and the fencing token.
+ */
 export function ticket(text: string): Grant {
   const [, line, token] = /^(.+)(\d{16})$/su.exec(text) ?? [];
   if (line !== undefined && Number(token) > 0) return { line, token: Number(token) };

@@ -6,7 +6,10 @@ import type { Io } from '../terminal/io.ts';
 import { lifetime } from '../lease/command.ts';
 import type { RunWithSession } from '../command/session.ts';
 
-/** `ends` sets the exit code of this process to that of the command. */
+/**
+ * Defines `lock`, `elect` and `lock-status`. `ends` is called with the exit code of the command that ran under the
+ * lock.
+ */
 export function addHolding(parent: Command, io: Io, ends: (code: number) => void): void {
   const lock = parent
     .command('lock')

@@ -10,11 +10,11 @@ import type { ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';
 
 /**
- * Grace period before SIGKILL. It starts when the lock is lost, or when a command that was told to end has exited and
- * left other processes running.
+ * Grace period before the command's processes get SIGKILL. It starts when the lock is lost. It also starts when the
+ * command exits after a stop signal but leaves child processes running.
  */
 const KILL_AFTER_MS = 5_000;
-/** First and longest interval for polling whether all processes have exited. The interval doubles in between. */
+/** The interval for polling whether all processes have exited. It starts at `first` and doubles up to `last`. */
 const LOOK_MS = { first: 5, last: 500 } as const;
 
 /** Starts the command. Rejects with INVALID_ARGUMENT if it cannot be started. */
@@ -46,7 +46,8 @@ export class HeldCommand implements Disposable {
   #isToldToEnd = false;
   #killing: NodeJS.Timeout | undefined;
   /**
-   * Kills all processes of the command. It also runs when this process exits, so that none continues without the lock.
+   * Kills all processes of the command. Also called when this process exits, so that none of them runs without the
+   * lock.
    */
   readonly #killNow = (): void => this.#family.signal(this.#child, 'SIGKILL');
 
@@ -76,8 +77,8 @@ export class HeldCommand implements Disposable {
   }
 
   /**
-   * Records that the user has asked the command to end. The command may take its time, but processes that outlive it
-   * are killed after `KILL_AFTER_MS`.
+   * Records that the user has sent the command a stop signal. The command itself has unlimited time to exit. Child
+   * processes that are still running `KILL_AFTER_MS` after its exit are killed.
    */
   isToldToEnd(): void {
     this.#isToldToEnd = true;

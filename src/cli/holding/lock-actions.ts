@@ -13,7 +13,7 @@ export async function showLock(db: Db, out: Output, name: string): Promise<void>
 
 function formsOf(state: 'holds' | 'waits', { who, token, lease }: Contender, remainingMs?: number): Shown {
   const left = remainingMs === undefined ? '' : `${remainingMs} ms`;
-  // Show `-` for an empty `who`, as browsers and older clients store it.
+  // Show `-` if the client's name (`who`) is empty. Browsers and older clients store no name.
   const cells = [state, cellOf(Buffer.from(who)) || '-', String(token), String(lease), left];
   return { json: { state, who, token, lease: String(lease), remainingMs }, raw: cells.join('\t'), cells };
 }

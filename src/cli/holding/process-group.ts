@@ -1,8 +1,10 @@
 /**
- * Tracks a command and all processes that it starts, so that they can be signalled together: in `sh -c 'a && b'`, a
- * signal to the shell alone would leave its child running. Normally they get their own process group. That requires a
- * new session, which has no terminal. A command that reads from the terminal therefore stays in the current session,
- * and its processes are found by an environment variable.
+ * Tracks a command and all processes that it starts, so that they can be signalled together. For example, with
+ * `sh -c 'a && b'`, a signal to the shell alone would leave its child running.
+ *
+ * Normally the command gets its own process group. In Node.js that requires a new Unix session, which has no terminal.
+ * A command that reads from the terminal therefore stays in the current session, and its processes are identified by an
+ * environment variable that they inherit.
  */
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -43,7 +45,7 @@ const MARK = 'QUORATE_FAMILY';
 
 function markedFamily(mark: string): ProcessGroup {
   const session = factsOf(process.pid)?.session;
-  // Only processes in this session count. A process that has left it is a daemon and is meant to keep running.
+  // Count only processes in this Unix session. A process that has left the session is a daemon and should keep running.
   const members = (): readonly number[] =>
     runningProcesses()
       .filter((each) => each.session === session && hasVariable(each.pid, MARK, mark))

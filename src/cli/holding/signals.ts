@@ -4,16 +4,20 @@
  */
 import type { HeldCommand } from './held-command.ts';
 
-/** Signals that a terminal also sends directly to the command. With a terminal, they are not relayed a second time. */
+/**
+ * Signals that a terminal sends directly to the child command too. On a terminal they are not relayed, because the
+ * command would get them twice.
+ */
 const FROM_KEYBOARD: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT']);
 const ENDING: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']);
 /**
- * Signals that are relayed to the command. Unhandled, SIGUSR1 starts the Node.js debugger and SIGUSR2 ends the process.
+ * Signals that are only relayed to the child command. Without a handler, SIGUSR1 would start the Node.js debugger, and
+ * SIGUSR2 would terminate this process.
  */
 const OF_THE_COMMAND = ['SIGUSR1', 'SIGUSR2'] as const;
 /**
- * Job control signals. They are relayed to a command in its own session, which would otherwise keep running while this
- * process is stopped and its lock expires.
+ * Job control signals. They are relayed if the child command runs in its own Unix session. Otherwise Ctrl-Z would
+ * suspend only this process, and the command would keep running while its lock expires.
  */
 const PAUSING = ['SIGTSTP', 'SIGCONT'] as const;
 

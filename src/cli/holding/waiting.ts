@@ -18,7 +18,7 @@ export class WaitingNotice implements Disposable {
   readonly #over = new AbortController();
 
   constructor(stderr: Writable, what: string, reach: Reach) {
-    // Ignore the rejection with which disposing ends the loop.
+    // Ignore the rejection: `#watch` rejects with an abort error when this object is disposed of.
     this.#watch(stderr, what, reach).catch(() => {});
   }
 

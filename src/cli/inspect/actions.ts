@@ -1,4 +1,4 @@
-/** The actions of `inspect …`. Damage is printed where it is found, and the command then ends with CORRUPT. */
+/** The actions of `inspect …`. They print any damage as part of their normal output, and then fail with CORRUPT. */
 import type { ClientFlags } from '../command/client-session.ts';
 import { stat } from 'node:fs/promises';
 import type { Writable } from 'node:stream';

@@ -153,7 +153,8 @@ function keyForms(entry: Entry): Shown {
 }
 
 /**
- * Picks the options of a put from the flags. Commander returns all flags together, and the SDK refuses unknown names.
+ * Picks the options of a put from the flags. The flags cannot be passed on as they are, because they include unrelated
+ * ones, and the SDK rejects unknown options.
  */
 function putOptions({
   ifAbsent,

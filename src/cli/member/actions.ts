@@ -33,10 +33,12 @@ export async function listMembers(out: Output, reach: Reach, timeoutMs: number):
 }
 
 /**
- * Asks the leader to add or remove a member, and resolves when the change is committed, or when a node to add turns out
- * not to be running. The request is repeated until then, because a leader may fail before replicating it, and only one
- * change can be in progress. `timeoutMs` limits the time without progress, not the new node's download of the data.
- * `say` prints messages while the user waits.
+ * Asks the leader to add or remove a member. Resolves when the change is committed, or when the node to be added turns
+ * out not to be running.
+ *
+ * The request is retried, because the leader may fail before replicating it, or another change may be in progress.
+ * `timeoutMs` limits the time without progress; it does not limit a new node's download of the data. `say` prints
+ * progress messages.
  */
 export async function changeMembers(
   out: Output,
@@ -111,7 +113,8 @@ function toleranceOf(voters: number): string {
 }
 
 /**
- * Returns a URL with the given endpoints and all discovered nodes, because the only given one may be the node removed.
+ * Returns a URL with the given endpoints plus all discovered nodes. The given endpoints alone are not enough, because
+ * they may name only the node that is being removed.
  */
 function endpointsOf({ endpoints }: Reach, { nodes }: ClusterReport): string {
   const given = parseEndpoints(endpoints).map(formatEndpoint);

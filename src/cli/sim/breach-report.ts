@@ -1,4 +1,4 @@
-/** Reports a seed that violated a law (an invariant that the simulator checks), with the faults that cause it. */
+/** Reports a simulation seed that violated an invariant, together with the faults that cause the violation. */
 import { breachOf, LawBroken, minimise, runPlan, withFaults } from '../../sim/index.ts';
 import type { Plan } from '../../sim/index.ts';
 import { scheduleTable } from './schedule.ts';
@@ -10,7 +10,7 @@ const STORY_LINES = 60;
 
 export interface Breach {
   readonly seed: number;
-  /** The name of the violated law, or the first line of the message for any other error. */
+  /** The name of the violated invariant. For any other error, the first line of its message. */
   readonly law: string;
   readonly message: string;
   readonly plan: Plan;
@@ -22,7 +22,10 @@ export interface Breach {
   readonly story: readonly string[];
 }
 
-/** Reruns a failed seed to find the faults that matter. `places` has the indexes of the faults in the failed run. */
+/**
+ * Reruns a failed seed to find a minimal set of faults that reproduces the failure. `places` lists the faults of the
+ * failed run, as indexes into `whole.faults`.
+ */
 export async function investigate(
   whole: Plan,
   places: readonly number[],
@@ -81,7 +84,8 @@ async function endOfStory(plan: Plan): Promise<readonly string[]> {
   try {
     await runPlan(plan, { note });
   } catch (error) {
-    // Add this run's own error to the trace: with fewer faults, the violation may differ in time or node.
+    // Append the error of this rerun to the trace. With fewer faults, the violation may occur at another time or on
+    // another node than in the original run.
     lines.push(`!! ${error instanceof Error ? error.message.split('\n', 1)[0] : String(error)}`);
   }
   return lines.slice(-STORY_LINES);

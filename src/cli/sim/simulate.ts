@@ -1,4 +1,6 @@
-/** `quorate sim`: runs one seed after another until the number or the time is reached, or the user interrupts. */
+/**
+ * `quorate sim`: runs one seed after another, until the seed count or the time limit is reached or the user interrupts.
+ */
 import { randomInt } from 'node:crypto';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { drawPlan, runPlan, Tally, withFaults } from '../../sim/index.ts';

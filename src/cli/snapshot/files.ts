@@ -54,7 +54,10 @@ export async function restoreSnapshot(
   );
 }
 
-/** Rethrows an error. Disk errors get a hint about `--output`, since their own hint is meant for a running node. */
+/**
+ * Rethrows an error. For disk errors, it replaces the hint, which is meant for a running node, with one about
+ * `--output`.
+ */
 function notMade(error: unknown): never {
   if (!QuorateError.is(error) || (error.code !== 'IO_FAILED' && error.code !== 'NO_SPACE')) throw error;
   const details = { hint: 'use an --output on a disk with more space; the incomplete output was removed' };

@@ -15,7 +15,10 @@ export interface Schedule {
   readonly keep: number;
 }
 
-/** Delay after a first failed save. It doubles up to the save interval, because each attempt may transfer all data. */
+/**
+ * Delay before a failed save is retried. It doubles after each failure, up to the regular save interval, because each
+ * attempt may transfer all data.
+ */
 const RETRY_MS = 30_000;
 
 /**
@@ -29,8 +32,8 @@ export async function saveRegularly(
   { everyMs, keep }: Schedule,
 ): Promise<void> {
   const { interrupt } = options;
-  // Continue the schedule from the newest file in the folder. If its date is in the future, a clock was wrong: save
-  // now.
+  // Schedule the first save one interval after the newest existing snapshot. If that snapshot's date is in the future,
+  // a clock was wrong, so save immediately.
   const ageMs = Date.now() - (await newestIn(folder));
   let waitMs = ageMs >= 0 && ageMs < everyMs ? everyMs - ageMs : 0;
   let retryMs = RETRY_MS;

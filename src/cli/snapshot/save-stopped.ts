@@ -100,7 +100,7 @@ async function* interruptible(
 }
 
 async function isWithin(folder: string, file: string): Promise<boolean> {
-  // A missing path is compared as it is. The code that opens it later reports the error.
+  // Resolve symbolic links. If a path does not exist, use it unresolved; opening it later reports the error.
   const [outer, inner] = await Promise.all(
     [folder, path.dirname(file)].map((each) => realpath(each).catch(() => path.resolve(each))),
   );

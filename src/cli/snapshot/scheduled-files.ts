@@ -39,8 +39,8 @@ export async function newestIn(folder: string): Promise<number> {
 }
 
 /**
- * Deletes the oldest scheduled files of the same cluster as `newest`, so that `keep` are left, and unfinished files
- * older than `unfinishedBefore`. Keeps files that it cannot read.
+ * Deletes old snapshots until `keep` are left. Only readable snapshots of the same cluster as the file `newest` are
+ * counted or deleted. Also deletes temporary files of saves that began before the time `unfinishedBefore`.
  */
 export async function deleteSurplus(
   folder: string,

@@ -1,6 +1,5 @@
 /**
- * The hint for a node that does not start because its data or its certificates are missing. It contains commands to
- * copy.
+ * Builds error hints with recovery commands, for a node that cannot start because its data or certificates are missing.
  */
 import { CERTS_HINT } from '../../server/access/key-files.ts';
 import path from 'node:path';

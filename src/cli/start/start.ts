@@ -76,9 +76,9 @@ function sayReady(node: RunningNode, io: Io): void {
 }
 
 /**
- * Returns a function that says whether SIGHUP stops the node: only if the node was started on a terminal. Without a
- * terminal SIGHUP has another meaning, such as log rotation. This also makes nohup work, whose ignoring of SIGHUP
- * Node.js resets at startup.
+ * Returns a function that says whether SIGHUP should stop the node. It should only if the node was started on a
+ * terminal. Without a terminal, SIGHUP usually means something else, such as log rotation. This rule also makes `nohup`
+ * work: `nohup` sets SIGHUP to be ignored, but Node.js resets that at startup.
  */
 function hangupHeeder(log: Logger): () => boolean {
   // Check now, because `isatty` returns false once the terminal has been closed.

@@ -1,21 +1,21 @@
 /**
- * Sets options of V8 for `quorate start`. V8's defaults suit programs that end soon or are always busy.
+ * Sets V8 options for `quorate start`. V8's defaults suit programs that are short-lived or always busy.
  *
- * **Compiling.** V8 11 (Node 20) optimises a function once it has run for long enough, and at 500 puts a second that
- * takes minutes. With a threshold of a seventh of the default, a node that was started half a minute ago handles a
- * quarter more puts. Newer versions have an additional compiler (Maglev), which starts early by itself, and no such
- * flag.
+ * **Compilation.** V8 11 (Node 20) optimises a function only after it has run for long enough, which takes minutes at
+ * 500 puts per second. This file lowers that threshold to a seventh of the default. Half a minute after startup, a node
+ * then handles 25 % more puts. Newer V8 versions do not have the flag; their Maglev compiler optimises early anyway.
  *
- * **Garbage collection.** V8 collects the whole heap when it has grown by a percentage that V8 chooses. This blocks the
- * node for 10 to 40 ms. The percentage is small under light load, and the buffers of frames and values count as growth.
- * So a node with 500 puts a second was blocked every other second, and a leader that sent its log to a follower twice a
- * second. With these options the heap may grow by a fixed number of bytes instead, within the following limits:
+ * **Garbage collection.** V8 runs a full collection whenever the heap has grown by a percentage that V8 chooses. Each
+ * full collection blocks the node for 10 to 40 ms. Under light load the percentage is small, and buffers for network
+ * frames and values count as growth. With the defaults, a node was blocked every two seconds at 500 puts per second,
+ * and twice per second while it sent its log to a follower. This file instead lets the heap grow by a fixed number of
+ * bytes, with a lower and an upper limit on the percentage:
  *
  *   in use    16 MiB   64 MiB   256 MiB   2 GiB
  *   grows by   700 %    200 %      50 %    25 %
  *
- * In a small container the heap may grow by fewer bytes (src/server/config/memory-shares.ts), because the kernel kills
- * a process that uses too much memory, garbage included.
+ * In a small container the allowed growth is smaller (src/server/config/memory-shares.ts), because the kernel kills a
+ * process that uses too much memory, even if that memory is garbage.
  */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
@@ -30,8 +30,8 @@ export function tuneV8(growsBytes: number): void {
   // Set this flag only on V8 11. Other versions do not know it and would print a warning on standard error.
   if (process.versions.v8.startsWith('11.')) setFlagsFromString(`--interrupt-budget=${OPTIMISED_AFTER}`);
   setFlagsFromString('--always-sparkplug');
-  // V8 would end the process after four slow collections above 80 % of the heap limit. Writes are refused from 75 % on
-  // (server/space/heap-watch.ts), and those in progress may take the heap beyond 80 %.
+  // Keep V8 from aborting the process after four slow collections above 80 % of the heap limit. The node refuses new
+  // writes at 75 % (server/space/heap-watch.ts), but writes in progress may still push the heap above 80 %.
   setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   const letHeapGrow = (): void => {
     const percent = growingPercent(getHeapStatistics().used_heap_size, growsBytes);

@@ -16,7 +16,7 @@ export const EXIT = {
 
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
-/** The exit code for each error code. All others end with `failed`. */
+/** The exit code for each error code. Errors that are not listed exit with `EXIT.failed`. */
 const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   NOT_FOUND: EXIT.notFound,
   LEASE_NOT_FOUND: EXIT.notFound,
@@ -51,7 +51,10 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   ABORTED: EXIT.interrupted,
 };
 
-/** With outcome `unknown`, these errors exit with `EXIT.unknown`: a script must check the result before it retries. */
+/**
+ * Errors after which a write may or may not have been applied. If the error's outcome is `unknown`, the command exits
+ * with `EXIT.unknown`, so that a script knows to check the result before it retries.
+ */
 const MAY_HAVE_APPLIED: ReadonlySet<ErrorCode> = new Set([
   'TIMEOUT',
   'UNAVAILABLE',

@@ -20,7 +20,7 @@ export interface Shown {
 export interface OutputOptions {
   readonly format: OutputFormat;
   readonly color: boolean;
-  /** Whether `one` adds a line break after raw bytes. If false, a value is printed exactly as it is stored. */
+  /** Whether `Output.one` adds a newline in raw format. If false, a value is printed exactly as it is stored. */
   readonly lines: boolean;
 }
 

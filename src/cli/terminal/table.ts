@@ -6,7 +6,10 @@ import { styledLine } from './bytes-text.ts';
 const GAP = '  ';
 /** A column is never narrowed to fewer characters than this. */
 const CELL_MIN = 12;
-/** Most padding width of a column when the output is not a terminal. A longer cell shifts the rest of its line. */
+/**
+ * Maximum width to which a column is padded if the output is not a terminal. A longer cell is printed in full, and
+ * shifts the rest of its row.
+ */
 const FILLED_MAX = 100;
 
 export function columnWidths(

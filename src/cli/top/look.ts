@@ -10,7 +10,10 @@ export interface Look {
   readonly counters: ReadonlyMap<string, Counters>;
 }
 
-/** Reads the status and metrics of all nodes. `homes` maps addresses to node ids, to name nodes that do not answer. */
+/**
+ * Reads the status and metrics of all nodes. `homes` maps addresses to node ids, so that the result can name a node
+ * that does not answer.
+ */
 export async function lookAt(
   reach: Reach,
   timeoutMs: number,
@@ -32,7 +35,7 @@ async function countersAt(reach: Reach, client: string, timeoutMs: number): Prom
     const metrics = await bodyOf(reach, client, '/metrics', AbortSignal.timeout(timeoutMs));
     return countersIn(metrics, performance.now());
   } catch {
-    // Show no metrics for this node. If it has stopped since it sent its status, the next reading shows that.
+    // The metrics request failed, so show no metrics for this node. If the node is down, the next refresh shows that.
     return null;
   }
 }
@@ -127,8 +130,8 @@ function nodeFigures(
 }
 
 /**
- * Merges the leader changes that the nodes report, since a node that has just started knows only the last one. If they
- * differ in how long there was no leader, the longest time is used.
+ * Merges the leader changes that all nodes report, because a node that has just started knows only the latest change.
+ * If nodes report different times without a leader for the same change, the longest time is used.
  */
 function changesIn(nodes: readonly NodeReport[]): readonly LeaderChange[] {
   const byTerm = new Map<number, LeaderChange>();

@@ -24,8 +24,8 @@ export interface TopOptions {
 }
 
 /**
- * How readings are shown. `atOnce` also shows the first reading, which has no rates yet; it is false for scripts, which
- * would take missing rates for 0.
+ * How `top` outputs its readings of the cluster. If `atOnce` is true, the first reading is shown although it has no
+ * rates yet. It is false for scripts, which would mistake missing rates for 0.
  */
 interface Show {
   readonly atOnce: boolean;

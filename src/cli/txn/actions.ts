@@ -36,10 +36,10 @@ export async function compact(db: Db, out: Output, revision: number | undefined)
 
 async function compactAll(db: Db): Promise<CompactResult> {
   const { revision } = await db.txn({ do: [] });
-  // Go one past the current revision, so that the value that the last change replaced is discarded too.
+  // Compact to the current revision plus one, so that the value that the latest write replaced is discarded too.
   const floor = revision + 1;
   return await db.compact(floor).catch((error: unknown) => {
-    // COMPACTED means that the history is already discarded up to `floor`, which counts as success.
+    // COMPACTED means that the history was already discarded up to this revision, which counts as success.
     if (QuorateError.is(error) && error.code === 'COMPACTED') return { floor, revision };
     throw error;
   });
@@ -74,7 +74,10 @@ function txnOf(written: Uint8Array): Txn {
   }
 }
 
-/** A JSON reviver for the values that JSON has no type for: bytes, 64-bit integers, and fences given as ticket keys. */
+/**
+ * A `JSON.parse` reviver for values that JSON has no type for: bytes, 64-bit integers, and fencing tokens, which are
+ * given as the key of a lock holder.
+ */
 function revived(name: string, value: unknown): unknown {
   if (name === 'fence' && typeof value === 'string') return fenceOf(value);
   if (name === 'by' || name === 'lease') return integerOf(value);

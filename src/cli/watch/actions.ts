@@ -57,7 +57,10 @@ function jsonOfEvent({ type, key, entry, previous }: WatchEvent): object {
   return { type, ...record, ...(previous !== undefined && { previous: entryJson(previous) }) };
 }
 
-/** Formats a change as `17  put     config/a  blue  (was red)`. Records of a snapshot have `is` instead of `put`. */
+/**
+ * Formats each change as a line like `17  put     config/a  blue  (was red)`. In a batch that lists the existing keys
+ * (a snapshot), the verb is `is` instead of `put`.
+ */
 function linesOf({ type, revision, events }: WatchBatch): string {
   return events
     .map(({ type: verb, key, entry, previous }) => {
