@@ -1,11 +1,11 @@
 /**
- * Determines what a process leaves on its disk when it ends:
+ * Determines which of a process's writes are still on the simulated disk after the process has exited or crashed:
  *
- *                     exit or kill             power failure
- *   synced            stays                    stays
- *   not synced        stays in the cache       the first few or any subset stays
- *   in progress       drawn at random          drawn at random; files may be torn
- *   acknowledged, but never stored             is lost
+ *   state of the write              exit or kill              power failure
+ *   synced                          kept                      kept
+ *   not synced                      kept in the page cache    a random prefix or subset is kept
+ *   in progress                     kept or lost at random    kept or lost at random; a file may be torn
+ *   acknowledged, but never stored  lost                      lost
  */
 import { type Device, type Fate, SECTOR_BYTES } from './device.ts';
 import type { Change } from './image.ts';
@@ -42,7 +42,10 @@ function drawSurvivors({ dice, faults }: Device, count: number): readonly boolea
   return faults.unsynced === 'prefix' ? each.map((_, i) => i < first) : each;
 }
 
-/** Returns what a crash leaves on the disk of a write in progress: all of it, a torn version, or null for nothing. */
+/**
+ * Returns the part of a write in progress that is on the disk after a crash: the whole write, a torn version of it, or
+ * null if nothing was stored.
+ */
 function leave(device: Device, change: Change, survives: boolean, how: ProcessEnd): Change | null {
   const isTorn = how === 'power cut' && device.dice.crash.chance(device.faults.tornPercent);
   if (change.kind === 'overwrite' && survives && isTorn) return torn(device, change, change.content);
@@ -54,7 +57,7 @@ function leave(device: Device, change: Change, survives: boolean, how: ProcessEn
   return survives ? change : null;
 }
 
-/** Returns the write as a power failure tears it: each sector has the old content, the new one, or random bytes. */
+/** Returns a torn version of the write, as after a power failure: each sector has old, new or random bytes. */
 function torn(
   { dice, image, counts }: Device,
   change: Extract<Change, { kind: 'overwrite' | 'replace' }>,

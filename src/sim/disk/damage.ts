@@ -18,15 +18,18 @@ export type Damage =
   /** Removes one recent write batch from the log's database but keeps the later batches. */
   | { readonly kind: 'hole' }
   | { readonly kind: 'lost tail'; readonly batches: number }
-  /** Removes the newest write batches until the log's database has `behind` fewer than the watermark file records. */
+  /**
+   * Removes the newest write batches. Afterwards the watermark file (the node's count of durable batches) counts
+   * `behind` more batches than the log's database contains.
+   */
   | { readonly kind: 'lost batches'; readonly behind: number }
   /**
-   * Removes the newest write batches: as many as can be lost without detection, plus `beyond`. Snapshot files written
-   * in the same period are removed too. The watermark file stays unchanged.
+   * Removes as many of the newest write batches as a disk can lose without the node detecting it, and `beyond` more.
+   * Also removes the snapshot files that were written since the first removed batch. Other files are left unchanged.
    */
   | { readonly kind: 'lost end'; readonly beyond: number }
   | { readonly kind: 'lost file' }
-  /** Removes the folder of the log's database. The identity file and the watermark file stay. */
+  /** Removes the folder of the log's database, but keeps all other files of the data directory. */
   | { readonly kind: 'lost log' }
   | { readonly kind: 'wiped' };
 
@@ -64,7 +67,7 @@ function attempt(device: Device, damage: Damage): boolean {
 
 function flipInRecord({ image, dice }: Device, of: 'record' | 'newest block'): boolean {
   if (image.records.size < RECORDS_LEAST) return false;
-  // The newest block of log entries is the second to last record; the last one is the state record.
+  // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = image.records.size - 2;
   const position = of === 'newest block' ? newest : drawPosition(dice, image.records.size);
   const record = image.records.at(position);
@@ -82,14 +85,14 @@ function flipInFile({ image, dice }: Device, isMeant: (name: string) => boolean)
 }
 
 /**
- * Only a database with this many records is damaged. The loss of a database's only record cannot be detected if the
- * watermark does not cover that record yet.
+ * The minimum number of records that a database must have for the simulator to damage it. If a database loses its only
+ * record right after writing it, the node cannot tell the result from a new, empty database.
  */
 const RECORDS_LEAST = 2;
 
 /**
- * Draws the position of the record to damage. Half of the time it is one of the last three records (the newest blocks
- * and the state record), because real damage is most likely where data was written last.
+ * Draws the position of the record to damage. Half of the draws choose among the last three records, which were written
+ * most recently, because real damage is most likely there.
  */
 function drawPosition({ damage }: Device['dice'], count: number): number {
   return damage.chance(50) ? count - 1 - damage.below(Math.min(3, count)) : damage.below(count);
@@ -115,7 +118,10 @@ function loseTail({ journal }: Device, count: number): boolean {
   return journal.keep((entry) => !lost.has(entry)) > 0;
 }
 
-/** Removes all batches that the watermark does not cover yet, whose loss is undetectable, and `behind` more. */
+/**
+ * Removes the newest write batches: all that the watermark file (the node's count of durable batches) does not include
+ * yet, and `behind` more. The node can detect only the loss of those `behind` batches.
+ */
 function loseBatches(device: Device, behind: number): boolean {
   const count = unrecorded(device) + behind;
   const batches = device.journal.entries.filter((entry) => entry.change.kind === 'batch');
@@ -135,7 +141,7 @@ function goesWithTheEnd(change: Change): boolean {
   return change.kind === 'batch' || ('name' in change && snapshotOf(change.name) !== null);
 }
 
-/** Returns how many batches in the log's database the watermark file has not recorded yet. */
+/** Returns how many more write batches the log's database has than the watermark file, which counts durable batches. */
 function unrecorded({ image }: Device): number {
   const last = image.records.at(image.records.size - 1);
   const file = image.files.get(WATERMARK_FILE);
@@ -144,13 +150,19 @@ function unrecorded({ image }: Device): number {
   return state?.kind === 'sound' ? state.state.writes - recorded : 0;
 }
 
-/** Whether the last batch has only the state record (a term or vote, no entries) and the watermark covers it. */
+/**
+ * Whether the last write batch stores only a term or vote, without log entries, and is already counted in the watermark
+ * file (the node's count of durable batches).
+ */
 export function endsInPromise(device: Device): boolean {
   const last = device.journal.entries.findLast(({ change }) => change.kind === 'batch')?.change;
   return last?.kind === 'batch' && last.puts.length === 1 && unrecorded(device) === 0;
 }
 
-/** Whether the last batch contains log entries and the watermark file has not recorded that batch yet. */
+/**
+ * Whether the last write batch contains log entries and is not yet counted in the watermark file (the node's count of
+ * durable batches).
+ */
 export function endsInUnrecordedEntries(device: Device): boolean {
   const last = device.journal.entries.findLast(({ change }) => change.kind === 'batch')?.change;
   return last?.kind === 'batch' && last.puts.length > 1 && unrecorded(device) > 0;

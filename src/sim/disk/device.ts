@@ -54,7 +54,7 @@ export class Device {
   }
 
   /**
-   * Returns true if the disk is stuck, so that a sync cannot complete. `goOn` is then called when the disk recovers.
+   * Returns true if the disk is stuck, which blocks all syncs. In that case `goOn` is called when the disk recovers.
    */
   holds(goOn: () => void): boolean {
     if (!this.#faults.stuck) return false;
@@ -92,7 +92,7 @@ export class Device {
     return file !== undefined && change.offset + change.content.length > file.length;
   }
 
-  /** Applies a write to the disk according to its drawn fate. Returns the error that the process gets, or null. */
+  /** Applies a write to the disk with the outcome `fate`. Returns the error to report to the process; null for none. */
   perform(change: Change, fate: Fate): Error | null {
     switch (fate) {
       case 'stored':
@@ -137,8 +137,8 @@ export class Device {
   }
 
   /**
-   * Returns the change with a wrong target: one record overwrites another record, or file content lands at another
-   * offset. The intended place keeps its old content.
+   * Simulates a misdirected write. Returns the change with a wrong target: one of its records overwrites another
+   * record, or its file content goes to another offset. The intended target keeps its old content.
    */
   #misdirect(change: Change): Change {
     if (change.kind === 'batch' && change.puts.length > 0 && this.image.records.size > 0) {
@@ -167,7 +167,10 @@ export class Device {
 /** The unit in which a disk writes. After a power failure a sector has its old content, its new one, or garbage. */
 export const SECTOR_BYTES = 512;
 
-/** Returns what a write leaves behind if its sync fails: a file replacement remains in its temporary file. */
+/**
+ * Returns the change that reaches the disk when a write fails. If the write replaces a file, the new content is left in
+ * the temporary file, which is never renamed.
+ */
 function unfinished(change: Change): Change {
   return change.kind === 'replace' ? { ...change, name: unfinishedName(change.name) } : change;
 }

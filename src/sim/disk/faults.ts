@@ -1,6 +1,7 @@
 /**
- * The probabilities of disk faults as data. The simulator changes them while nodes run, and removes faults to find the
- * smallest set that breaks a law. Each percentage is a share of disk operations and may have two decimals.
+ * The fault settings of a simulated disk. They are plain data, so the simulator can change them while nodes run, and
+ * can disable single faults to minimize a failing run. Each percentage is a share of disk operations and may have two
+ * decimals.
  */
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
@@ -60,7 +61,7 @@ export const SOUND_DISK: DiskFaults = {
   tornPercent: 30,
 };
 
-/** All faults of a disk. Each is counted when it occurs. */
+/** The kinds of disk faults. `FaultCounts` counts how often each kind occurs. */
 export const FAULT_KINDS = [
   'slow sync',
   'stuck sync',
@@ -106,7 +107,10 @@ export class FaultCounts {
   }
 }
 
-/** The random streams of one disk: one for each fault, so that disabling a fault does not change the others. */
+/**
+ * The random number streams of one disk. Each fault has its own stream, so that disabling one fault does not change
+ * when the other faults occur.
+ */
 export class DiskDice {
   readonly latency: RandomStream;
   readonly slow: RandomStream;

@@ -135,7 +135,7 @@ export class DiskImage {
     return { kind: 'overwrite', name, offset, content: old };
   }
 
-  /** Returns the file's bytes extended by `content` at `offset`. The bytes of `file` itself are not changed. */
+  /** Returns a longer version of `file`, with `content` written at `offset`. The original `file` is not modified. */
   #grown(file: Uint8Array, offset: number, content: Uint8Array): Uint8Array {
     const end = offset + content.length;
     const hasRoom = this.#roomy.has(file.buffer) && end <= file.buffer.byteLength && offset >= file.length;

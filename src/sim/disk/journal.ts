@@ -40,12 +40,18 @@ export class Journal {
       this.#entries.shift();
   }
 
-  /** Marks all cached changes as synced: a real sync flushes them all, as file systems commit their journal whole. */
+  /**
+   * Marks all unsynced changes as synced. This models a journaling file system, where syncing one file also makes all
+   * earlier changes durable.
+   */
   sync(): void {
     for (const entry of this.#entries) if (entry.footing === 'unsynced') entry.footing = 'synced';
   }
 
-  /** Undoes every change for which `isKept` returns false, wherever it is. Returns the number of undone changes. */
+  /**
+   * Undoes every change for which `isKept` returns false, even if later changes are kept. Returns the number of undone
+   * changes.
+   */
   keep(isKept: (entry: Readonly<Entry>) => boolean): number {
     const entries = this.#entries;
     const kept = entries.filter(isKept);

@@ -1,6 +1,6 @@
 /**
- * An in-memory stand-in for the scratch file, to which a node moves values that exceed its memory budget. Simulated
- * nodes have a tiny budget on purpose. Reading a freed block throws.
+ * An in-memory replacement for the scratch file to which a node spills values when it exceeds its memory budget.
+ * Simulated nodes have a tiny budget, so that they exercise this path. Reading a freed block throws.
  */
 import type { ColdBlock, ColdBlocks } from '../../kv/rows/cold-blocks.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Records in the order of their keys, in a sorted array. Inserting is cheap, because a log writes at or near the end.
- * Keys are compared as strings of their bytes, which is faster in V8 than comparing arrays.
+ * A sorted array of records, ordered by key. Inserting is cheap, because a log writes at or near the end. Keys are
+ * converted to strings for comparison, because V8 compares strings faster than byte arrays.
  */
 import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The simulated disk as one process sees it. Every operation completes in a later event of the kernel. Once the process
- * has ended, its pending operations never complete.
+ * The simulated disk as one process sees it. Every operation completes asynchronously, in a later simulation event. If
+ * the process exits or crashes, its pending operations never complete.
  */
 import type {
   Disk,
@@ -53,7 +53,7 @@ export class ProcessDisk implements Disk {
     this.#kernel = kernel;
   }
 
-  /** Whether no operation is in progress. */
+  /** Whether no write is in progress. */
   get isIdle(): boolean {
     return this.#flying.size === 0;
   }
@@ -63,8 +63,8 @@ export class ProcessDisk implements Disk {
   }
 
   /**
-   * Disconnects the ended process: releases its database lock and decides which of its unfinished writes survive. The
-   * process gets no more results. Further calls have no effect.
+   * Detaches a process that has exited or crashed: releases its database lock and decides which of its unfinished
+   * writes survive. The process's pending operations never complete. Further calls have no effect.
    */
   detach(how: ProcessEnd): void {
     if (this.#isGone) return;
@@ -75,7 +75,7 @@ export class ProcessDisk implements Disk {
     crash(this.#device, flying, how);
   }
 
-  /** Writes and syncs a change. `done` is called after the sync latency, with an error if `fate` says so. */
+  /** Writes and syncs a change. Calls `done` after the sync latency, with an error if `fate` is a failure. */
   change(change: Change, fate: Fate, done: Done): void {
     const flying: Flying = { change, fate, isCut: takesNewest(this.#device.image, change) };
     if (!this.#lives(flying, 'begins')) return;
@@ -84,7 +84,7 @@ export class ProcessDisk implements Disk {
     this.#kernel.schedule(this.#device.syncMs(), () => this.#land(flying, done));
   }
 
-  /** Writes and syncs a change with a randomly drawn fate. Rejects if the write fails. */
+  /** Writes and syncs a change, subject to the disk's random faults. Rejects if the write fails. */
   changed(change: Change): Promise<void> {
     return new Promise((resolve, reject) => {
       this.change(change, this.#device.drawFate(change), (error) => {
@@ -119,12 +119,15 @@ export class ProcessDisk implements Disk {
     this.#flying.delete(flying);
     const error = this.#device.perform(flying.change, flying.fate);
     if (!this.#lives(flying, 'lands')) return;
-    // `done` may settle a promise, so the kernel must let promise callbacks run before the next event.
+    // `done` may settle a promise, so tell the simulation kernel to run promise callbacks before its next event.
     this.#kernel.promised();
     done(error);
   }
 
-  /** Reports a stage of a write to `onStep`. Returns false if the process has ended, perhaps through that handler. */
+  /**
+   * Reports a stage of a write to the `onStep` handler, which may crash the process. Returns whether the process is
+   * still alive afterwards.
+   */
   #lives({ change, isCut }: Flying, moment: DurableStep['moment']): boolean {
     const isOfSnapshot = 'name' in change && snapshotOf(change.name) !== null;
     if (!this.#isGone) this.onStep({ operation: change.kind, isCut, isOfSnapshot, moment });
@@ -132,10 +135,10 @@ export class ProcessDisk implements Disk {
   }
 }
 
-/** Whether the change deletes the newest block of log entries, as a truncation does but a compaction does not. */
+/** Whether the change deletes the newest block of log entries. A log truncation does; a compaction does not. */
 function takesNewest({ records }: DiskImage, change: Change): boolean {
   if (change.kind !== 'batch' || change.deletes.length === 0) return false;
-  // The newest block of log entries is the second to last record; the last one is the state record.
+  // The database's last record holds the term and vote. The record before it is the newest block of log entries.
   const newest = records.at(records.size - 2);
   return newest !== undefined && change.deletes.some((key) => keyText(key) === keyText(newest.key));
 }
@@ -195,7 +198,10 @@ class SimulatedPlace implements Place {
     return new SimulatedEngine(this.#process, device);
   }
 
-  /** Simulates moving damaged data into the lost folder. Only the identity file is kept there; the rest is deleted. */
+  /**
+   * Simulates moving a damaged directory's data into its `lost` subfolder. The simulation keeps only the identity file
+   * in that subfolder, and deletes all other data.
+   */
   async setAside(): Promise<void> {
     const device = this.#device;
     const names = await this.#process.after(device.readMs(), () => {

@@ -1,10 +1,11 @@
 /**
- * The data directory of one node, in virtual time and with faults. It remains when the processes that open it end:
+ * The simulated data directory of one node, with latencies and faults. It outlives the processes that use it:
  *
  *   disk = new SimulatedDisk('n1', random)
- *   process = disk.attach(kernel)       openDataDirectory({ …, disk: process })
- *   process.detach('power cut')         disk.damage(…), disk.restore(…)
- *   process = disk.attach(kernel)       …
+ *   process = disk.attach(kernel)       // a process starts and passes this to openDataDirectory
+ *   process.detach('power cut')         // the process crashes
+ *   disk.damage(…)                      // or disk.restore(…)
+ *   process = disk.attach(kernel)       // the next process starts
  */
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
@@ -35,8 +36,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Changes the faults for new operations. Operations in progress keep their drawn result, but stuck syncs complete
-   * once `stuck` is false.
+   * Changes the fault settings for future operations. Operations in progress keep the outcome that was already drawn
+   * for them. Setting `stuck` to false releases the blocked syncs.
    */
   setFaults(faults: Partial<DiskFaults>): void {
     this.#device.setFaults(faults);
@@ -47,7 +48,7 @@ export class SimulatedDisk {
     return this.#device.counts;
   }
 
-  /** True if a read or write on this disk has ever failed, which entitles a process to end with IO_FAILED. */
+  /** True if a read or write on this disk has ever failed. A process on such a disk may exit with IO_FAILED. */
   get hasRefused(): boolean {
     return REFUSALS.some((kind) => this.injected.of(kind) > 0);
   }
@@ -57,17 +58,26 @@ export class SimulatedDisk {
     return inflict(this.#device, damage);
   }
 
-  /** True if the log's last batch has only a term or vote, no entries, and the watermark file covers that batch. */
+  /**
+   * True if the log's last write batch stores only a term or vote, without entries, and is already counted in the
+   * watermark file (the node's count of durable batches).
+   */
   get endsInPromise(): boolean {
     return endsInPromise(this.#device);
   }
 
-  /** True if the log's last batch contains entries and the watermark file does not cover that batch yet. */
+  /**
+   * True if the log's last write batch contains entries and is not yet counted in the watermark file (the node's count
+   * of durable batches).
+   */
   get endsInUnrecordedEntries(): boolean {
     return endsInUnrecordedEntries(this.#device);
   }
 
-  /** True if the identity file is intact and has a genesis record, which lets the node recover from its peers. */
+  /**
+   * True if the node's identity file is intact and names the node's cluster. The node can then recover lost data from
+   * its peers.
+   */
   get knowsItsCluster(): boolean {
     const file = this.#device.image.files.get(IDENTITY_FILE);
     try {
@@ -77,7 +87,7 @@ export class SimulatedDisk {
     }
   }
 
-  /** Returns a copy of everything that a new process would find: a backup, or a clone for another node. */
+  /** Returns a copy of the directory's current content, for use as a backup or as a clone for another node. */
   snapshot(): DiskImage {
     return this.#device.image.copy();
   }

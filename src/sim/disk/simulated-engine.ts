@@ -23,8 +23,9 @@ export class SimulatedEngine implements KeyValueEngine {
   #isWriting = false;
   #isClosed = false;
   /**
-   * How the first failed write failed; null if none has. This mimics LevelDB (docs/storage.md): after a failed sync it
-   * refuses all later writes, and after a full disk it acknowledges later writes but loses them at the next start.
+   * The cause of the first write failure; null if no write has failed. Later writes behave as in LevelDB
+   * (docs/storage.md). After a failed sync they are refused. After a full disk they are acknowledged, but lost at the
+   * next start.
    */
   #failed: 'write error' | 'no space' | null = null;
 

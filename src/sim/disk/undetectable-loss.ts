@@ -1,7 +1,8 @@
 /**
- * Calculates how many of the newest write batches a disk can lose without the node detecting it. The calculation
- * follows the rules of the watermark (storage/log/watermark.ts) and does not read its file: up to eight small batches
- * or two large ones may be newer than the watermark.
+ * Calculates how many of the newest write batches a disk can lose without the node detecting it. The node detects a
+ * loss by comparing its log with the watermark file, a count of durable batches (storage/log/watermark.ts). That count
+ * may lag behind the log by up to eight small batches or two large ones. This module derives the lag from the batches
+ * themselves and does not read the file.
  */
 import type { HardState } from '../../raft/contract/types.ts';
 import { stateOf } from '../../storage/log/log-records.ts';
@@ -9,18 +10,22 @@ import type { Change } from './image.ts';
 
 const SMALL_BYTES_MAX = 1_024;
 /**
- * The log delays its next batch while the batches newer than the watermark have this total weight. A small batch weighs
- * 1 and a large one weighs `GROUP`.
+ * How far the watermark file (the count of durable batches) may lag behind the log, as a total weight of batches. At
+ * this lag the log delays its next batch. A small batch weighs 1, and a large batch weighs `GROUP`.
  */
 const WINDOW = 8;
 const GROUP = WINDOW - 1;
 
-/** Returns how many of the newest batches the watermark may not cover yet. `batches` is ordered oldest first. */
+/**
+ * Returns how many of the newest batches may still be missing from the watermark file (the count of durable batches).
+ * `batches` is ordered oldest first.
+ */
 export function unvouched(batches: readonly Change[]): number {
   let count = 1;
   let size = 0;
   while (count < batches.length) {
-    // Add up the weights of the batches before the newest one: they decided whether the newest could be written.
+    // Sum the weights of the batches before the newest batch, going backwards. The log would have delayed the newest
+    // batch if the weight of the unrecorded earlier batches had reached `WINDOW`.
     const place = batches.length - 1 - count;
     size += isSmall(batches[place - 1], batches[place]) ? 1 : GROUP;
     if (size >= WINDOW) break;
@@ -30,8 +35,8 @@ export function unvouched(batches: readonly Change[]): number {
 }
 
 /**
- * Whether a batch has few bytes and changes neither term nor vote. In doubt a batch counts as small, which makes the
- * fault remove more batches, so that the loss is certainly detectable.
+ * Whether a batch is small: it has few bytes and changes neither term nor vote. If that cannot be determined, the batch
+ * counts as small. This errs towards removing more batches, so that the injected loss is always detectable.
  */
 function isSmall(before: Change | undefined, batch: Change | undefined): boolean {
   if (batch?.kind !== 'batch') return true;
@@ -41,7 +46,7 @@ function isSmall(before: Change | undefined, batch: Change | undefined): boolean
   return bytes <= SMALL_BYTES_MAX && !isPromise;
 }
 
-/** Returns the term and vote that a batch stores in its state record, which is its last record; null if unreadable. */
+/** Returns the term and vote that a batch stores in its last record; null if that record cannot be decoded. */
 function hardStateIn(change: Change | undefined): HardState | null {
   const record = change?.kind === 'batch' ? change.puts.at(-1) : undefined;
   const state = record === undefined ? null : stateOf(record);

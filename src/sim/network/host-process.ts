@@ -1,21 +1,20 @@
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { Host } from './weather.ts';
 
-/** A process on a simulated host, in the cluster or outside. Sockets and timers call it through `run`. */
+/** A node or client process on a simulated host. Sockets and timers deliver their events to it through `run`. */
 export interface HostProcess {
   readonly host: Host;
   readonly isAlive: boolean;
   /**
-   * True for a client that reads a watch stream. The "lost answers" fault never drops frames to such a client, because
-   * parts of a stream can be lost only together with the whole connection.
+   * True for a client that reads a watch stream. The fault that drops responses skips such a client, because a real
+   * stream never has gaps while its connection stays open.
    */
   readonly followsStream?: boolean;
   /**
-   * Returns the caller identity under which nodes see a connection of this process. @default the address of its host
+   * Returns the identity (certificate name, token name or address) that nodes see for a connection from this process.
+   * @default the address of the process's host
    */
   readonly caller?: () => ClientCaller;
-  /**
-   * Runs the task now. If the process is paused, the task runs later, in order. If it has ended, the task never runs.
-   */
+  /** Runs the task at once. A paused process queues its tasks and runs them in order later; a dead one drops them. */
   run(task: () => void): void;
 }

@@ -7,20 +7,23 @@ export interface Lane {
   readonly kind: 'client' | 'peer';
   /** True for the direction from the side that accepted the connection to the side that dialled. */
   readonly isBack: boolean;
-  /** The arrival time of the last message that was sent. Later messages never arrive before it. */
+  /** The time at which the most recently sent message will arrive. Later messages never arrive before this time. */
   lastArrivalMs: number;
   /** The messages in transit, in the order of sending, which is also the order of arrival. */
   readonly underWay: { readonly delivery: Delivery; readonly bytes: Uint8Array | undefined }[];
   /** How many messages in `underWay` are overdue because the link between the two hosts is blocked. */
   held: number;
   /**
-   * The number of frames delivered so far. The first frame is the hello of the handshake. Duplicated and replayed
-   * messages are injected only after the second frame.
+   * The number of frames delivered so far. The network uses it to inject duplicated or replayed messages only after the
+   * handshake, that is, after two frames.
    */
   framesArrived: number;
 }
 
-/** Whether the first frame, which belongs to the handshake, has arrived. Until then no answers are dropped. */
+/**
+ * Whether the first frame, which belongs to the handshake, has arrived. The network drops responses to a client only
+ * after that frame.
+ */
 export function isWelcomed({ framesArrived }: Lane): boolean {
   return framesArrived >= 1;
 }

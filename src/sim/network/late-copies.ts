@@ -1,7 +1,7 @@
 /**
- * Makes duplicates of session writes that were already answered; the network delivers them later on any connection of
- * the same client. This simulates a write that was delayed in the network while the client retried it at another node.
- * The session must keep the duplicate from changing anything. Writes outside of sessions are never duplicated.
+ * Makes duplicates of client writes that were already answered. The network delivers each duplicate later, on any
+ * connection of the same client. This simulates a write that was delayed in the network while the client retried it at
+ * another node. The client's session must deduplicate the write. Writes without a session are never duplicated.
  */
 import {
   decodeClientFrame,
@@ -16,7 +16,8 @@ type Write = Extract<ClientMessage, { type: 'write' }>;
 /** A generous size limit for decoding: the frames come from Quorate's own encoders and can be trusted. */
 const FRAME_LIMITS = { frameBytesMax: 64 * 1024 * 1024 };
 /**
- * Added to the request id of a duplicated write. The SDK counts its ids from 1, so it ignores the duplicate's answer.
+ * Added to the request id of a duplicated write. The client SDK numbers its requests from 1, so it never uses such a
+ * high id and ignores the response to the duplicate.
  */
 const ID_OF_COPY = 2 ** 31;
 
@@ -34,7 +35,7 @@ export class LateCopies {
     }
   }
 
-  /** Returns copies of the writes that this frame answers, each in its own frame. */
+  /** Takes a frame of responses, and returns a duplicate of each write that it answers, each encoded as a frame. */
   answered(by: SimulatedSocket, frame: Uint8Array): readonly Uint8Array[] {
     const open = this.#asked.get(by);
     const decoded = decodeServerFrame(frame, FRAME_LIMITS);

@@ -1,8 +1,8 @@
 /**
- * Connections between processes on simulated hosts, subject to the current network faults.
+ * Simulates connections between processes on simulated hosts, subject to the current network faults.
  *
- * - Connecting: after a delay the target accepts or refuses, and after another delay the dialling side learns it.
- * - While a link is blocked, every packet waits until the block ends.
+ * - A connection request reaches its target after a delay. The acceptance or refusal travels back with another delay.
+ * - While a link is blocked, its packets wait until the link is unblocked.
  * - When a process is killed, its host closes its connections, and the other side notices after a delay.
  * - When a machine fails, the other side notices nothing (half-open) until it sends to the restarted machine.
  */
@@ -21,7 +21,7 @@ import type { CopyRate, Weather } from './weather.ts';
 
 export interface Port {
   readonly resident: HostProcess;
-  /** Who connects to this port. Connections of peers carry Raft messages, which get the faults of message-faults.ts. */
+  /** Whether clients or other nodes connect to this port. message-faults.ts affects only 'peer' connections. */
   readonly kind: 'client' | 'peer';
   accept(socket: SimulatedSocket): void;
 }
@@ -79,7 +79,7 @@ export class Network implements SocketNetwork {
     return socket;
   }
 
-  /** Sends a connection request. While the link is blocked, it is retried after a second, like a TCP SYN. */
+  /** Sends a connection request. While the link is blocked, the request is retried every second, like a TCP SYN. */
   #knock(socket: SimulatedSocket, address: Endpoint): void {
     const { host } = address;
     const { weather } = this;
@@ -125,7 +125,7 @@ export class Network implements SocketNetwork {
 
   forget(socket: SimulatedSocket): void {
     const lane = this.#lanes.get(socket);
-    // Keep the lane while messages are in transit: what was sent before the socket closed must still arrive.
+    // Keep this direction of the connection while it has messages in transit: they must arrive despite the close.
     if (lane?.underWay.length === 0) this.#lanes.delete(socket);
   }
 
@@ -165,7 +165,9 @@ export class Network implements SocketNetwork {
     }
   }
 
-  /** Delivers a duplicate of a client's write on a randomly chosen connection that the client's host has now. */
+  /**
+   * Delivers a duplicate of a client's write on one of the current connections of the client's host, chosen randomly.
+   */
   #bringCopy(host: string, copy: Uint8Array, draws: RandomStream): void {
     const lanes = [...this.#lanes.values()].filter(
       (lane) => lane.kind === 'client' && !lane.isBack && lane.from.owner.host === host && isGreeted(lane),
@@ -174,8 +176,8 @@ export class Network implements SocketNetwork {
   }
 
   /**
-   * Schedules the arrival of a delivery. `bytes`, if given, arrives in place of the original frame, whose length still
-   * counts in the sender's send buffer.
+   * Schedules the arrival of a frame or of a close. If `bytes` is given, the receiver gets `bytes` instead of the
+   * original frame. The sender's send buffer is still charged with the original length.
    */
   #send(lane: Lane, delivery: Delivery, bytes?: Uint8Array): void {
     const nowMs = this.#kernel.now();
@@ -201,8 +203,8 @@ export class Network implements SocketNetwork {
     if (delivery.type === 'frame') lane.from.arrived(delivery.bytes.length);
     else this.#lanes.delete(lane.from);
     if (!lane.to.owner.isAlive) {
-      // The receiving process is dead. If its host is up again, the host answers with a connection reset, provided that
-      // the sender is still alive to receive it.
+      // The receiving process is dead. If the sender is alive and the receiver's host is up again, reset the
+      // connection, as that host's operating system would.
       if (delivery.type === 'frame' && lane.from.owner.isAlive) this.#reset(lane);
       return;
     }
@@ -229,7 +231,7 @@ export class Network implements SocketNetwork {
     lane.to.owner.run(() => lane.to.receive({ type: 'frame', bytes }));
   }
 
-  /** Delivers old Raft messages again, on whichever peer connection now leads from their sender to their receiver. */
+  /** Delivers old Raft messages again. Uses the current connection between the two nodes, which may be a newer one. */
   #replay(old: Lane, bytes: Uint8Array): void {
     const [from, to] = [old.from.owner.host, old.to.owner.host];
     for (const lane of this.#lanes.values()) {

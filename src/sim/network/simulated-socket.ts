@@ -1,6 +1,6 @@
 /**
- * One side of a connection, with the behaviour of `ws`. Messages arrive in order while the connection lasts. The
- * actions of the other side are noticed after a delay, or never (half-open).
+ * One side of a simulated connection, which behaves like a WebSocket of the `ws` library. Messages arrive in order
+ * while the connection lasts. The socket learns of a remote close after a delay, or never (half-open).
  */
 import type { DialledSocket } from '../../transport/index.ts';
 import type { HostProcess } from './host-process.ts';
@@ -36,7 +36,10 @@ export class SimulatedSocket implements DialledSocket {
   readonly #unread: Delivery[] = [];
   #bytesUnderWay = 0;
   readonly #scale: number;
-  /** Callbacks of `send` that wait for the send buffer to drain. Each is called after `leftBytes` more have left. */
+  /**
+   * The `sent` callbacks that wait for the send buffer to drain. Each callback is called once another `leftBytes` bytes
+   * have left the buffer.
+   */
   readonly #untold: { leftBytes: number; readonly sent: () => void }[] = [];
 
   /** `scale` multiplies the size of messages in transit, so that a few of them fill the buffers. */
@@ -139,7 +142,7 @@ export class SimulatedSocket implements DialledSocket {
     this.#end();
   }
 
-  /** Called by the network when this many sent bytes were delivered or dropped, which frees them in the send buffer. */
+  /** Frees `bytes` bytes in the send buffer. The network calls this when it has delivered or dropped a frame. */
   arrived(bytes: number): void {
     this.#bytesUnderWay -= bytes;
     for (const each of this.#untold) each.leftBytes -= bytes;

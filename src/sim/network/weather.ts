@@ -1,17 +1,17 @@
 /**
- * The current network faults, for each directed pair of hosts. This is data only, which the fault schedule can change
- * at any time; `network.ts` applies it.
+ * The current network faults, for each directed pair of hosts. The fault schedule may change them at any time, and
+ * `network.ts` applies them. The faults are:
  *
- * - blocked: nothing arrives. Frames wait, as TCP would retransmit them, and arrive after the block ends.
- * - clogged: everything arrives, but not before a certain time.
- * - late: the latency grows steadily up to a limit, as when a queue fills. The gaps between frames stay short, so
+ * - Blocked link: nothing arrives. Frames wait, as TCP would retransmit them, and arrive when the link is unblocked.
+ * - Clogged link: everything arrives, but not before a given time.
+ * - Late link: the latency grows steadily up to a limit, as when a queue fills. The gaps between frames stay short, so
  *   connections do not time out.
- * - narrow: the bandwidth is limited, in bytes per millisecond. Each frame waits for the frames before it.
- * - delay: the latency of each frame is drawn from least to least + spread, mostly near the least.
- * - loss: the percentage of frames that TCP must retransmit, which delays them and all later frames.
- * - answers: the percentage of frames from nodes to clients that are lost while the connection stays open.
- * - copies: the percentage of session writes that arrive a second time, up to a certain time after their answer.
- * - messages: faults of Raft messages inside frames that do arrive. The Raft core must not rely on the network.
+ * - Narrow link: the bandwidth is limited, in bytes per millisecond. Each frame waits for the frames before it.
+ * - Delay: each frame has a random latency within a range, usually near the minimum.
+ * - Packet loss: TCP must retransmit a percentage of frames, which delays them and all later frames.
+ * - Lost answers: a percentage of frames from nodes to clients are dropped while the connection stays open.
+ * - Late copies: a percentage of client writes arrive a second time, after they were answered.
+ * - Message faults: Raft messages are dropped, duplicated, delayed or replayed although their frame arrives.
  */
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 
@@ -24,7 +24,7 @@ export interface DirectedPair {
 
 export interface LatePair extends DirectedPair {
   readonly lateMs: number;
-  /** When the fault began. The extra latency equals the time since then, up to `lateMs`. */
+  /** When the fault began. The link's extra latency grows by 1 ms per millisecond from this time, up to `lateMs`. */
   readonly sinceMs: number;
 }
 
@@ -44,7 +44,7 @@ export interface CopyRate {
   readonly lateMs: number;
 }
 
-/** The probability of each fault, in percent. It is drawn once for all Raft messages of a frame. */
+/** The probability of each fault, in percent. A fault affects all Raft messages of a frame together. */
 export interface MessageFaults {
   readonly dropped: number;
   readonly doubled: number;
@@ -92,7 +92,7 @@ export class Weather {
     return this.#blocked.size > 0 && this.#blocked.has(pair(from, to));
   }
 
-  /** Replaces all blocked pairs. */
+  /** Blocks exactly these links, and unblocks all others. */
   setBlocked(pairs: readonly DirectedPair[]): void {
     const before = this.#blocked;
     this.#blocked = new Set(pairs.map(({ from, to }) => pair(from, to)));
@@ -118,7 +118,7 @@ export class Weather {
     this.#narrow = new Map(pairs.map(({ from, to, bytesPerMs }) => [pair(from, to), bytesPerMs]));
   }
 
-  /** Returns how long the link's bandwidth limit takes to let this many bytes through; 0 if there is no limit. */
+  /** Returns the time to transmit `bytes` bytes at the link's bandwidth limit; 0 if the link has no limit. */
   transferMs(from: Host, to: Host, bytes: number): number {
     return this.#narrow.size === 0
       ? 0
@@ -134,7 +134,7 @@ export class Weather {
   delayMs(from: Host, to: Host, nowMs: number): number {
     const { delayLeastMs, delaySpreadMs, lossPercent } = this.#climate;
     const draws = this.streamOf(from, to);
-    // The smallest of three draws: most frames are fast, and a few are slow.
+    // Take the minimum of three random numbers, so that most frames are fast and only a few are slow.
     const share = Math.min(draws.below(1_000), draws.below(1_000), draws.below(1_000)) / 1_000;
     const lost = lossPercent > 0 && draws.chance(lossPercent) ? RETRANSMIT_MS : 0;
     return (

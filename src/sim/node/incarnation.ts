@@ -1,8 +1,8 @@
 /**
- * One simulated process of a node, from its start to its end. All events reach the process through this class. While
- * the process is paused (SIGSTOP, a long garbage collection, a busy machine), its events are queued and later delivered
- * in order. After its end it gets no events. The process has its own clock, which may run fast or slow and jump ahead,
- * but never goes back (CLOCK_MONOTONIC).
+ * One simulated process of a node, from start to exit. All events reach the process through this class. While the
+ * process is paused (SIGSTOP, a long garbage collection, a busy machine), its events are queued and later delivered in
+ * order. A dead process gets no events. The process has its own clock, which may run fast or slow and jump ahead, but
+ * never goes back (CLOCK_MONOTONIC).
  */
 import type { HostClock } from '../../server/contract/host.ts';
 import type { Cancel, Kernel } from '../kernel/kernel.ts';
@@ -19,7 +19,7 @@ interface IncarnationParts {
   readonly host: string;
   readonly kernel: Kernel;
   readonly crashed: (error: unknown) => void;
-  /** How long one turn of the node's event loop takes, in virtual milliseconds. @default 0 */
+  /** How long one iteration of the node's event loop takes, in virtual milliseconds. @default 0 */
   readonly turnMs?: number | undefined;
 }
 
@@ -27,8 +27,8 @@ export class Incarnation implements HostProcess {
   readonly host: string;
   readonly clock: HostClock;
   /**
-   * True while the tasks of this process may settle promises, as during startup and shutdown. The kernel then waits for
-   * promise callbacks after each task, which is slower.
+   * True while the tasks of this process may settle promises, as during startup and shutdown. The simulation kernel
+   * then runs promise callbacks after each task, which slows the simulation down.
    */
   promising = true;
   readonly #kernel: Kernel;
@@ -36,7 +36,7 @@ export class Incarnation implements HostProcess {
   #alive = true;
   #asleepUntilMs = 0;
   #sleeping: (() => void)[] = [];
-  /** The reading of the process's clock at the kernel time `#anchorMs`. From then on the clock advances at `#rate`. */
+  /** The value of the process's clock at the virtual time `#anchorMs`. Since then the clock has advanced at `#rate`. */
   #clockMs = 1_000;
   #anchorMs: number;
   #rate = 1;
@@ -44,7 +44,7 @@ export class Incarnation implements HostProcess {
 
   /**
    * `crashed` is called with each uncaught error of the process. `turnMs` delays every `endOfTurn` callback, which
-   * simulates the time that a turn of the node's event loop takes.
+   * simulates the duration of one event-loop iteration.
    */
   constructor({ host, kernel, crashed, turnMs = 0 }: IncarnationParts) {
     this.host = host;
@@ -129,7 +129,10 @@ export class Incarnation implements HostProcess {
     };
   }
 
-  /** Schedules the timer in the kernel. A timer that falls due during a pause can be cancelled until its task runs. */
+  /**
+   * Schedules the timer as a simulation event. If the timer fires while the process is paused, its task is queued, and
+   * the timer can still be cancelled until the task runs.
+   */
   #arm(timer: Timer): void {
     const realMs = Math.max(0, timer.dueMs - this.#readClock()) / this.#rate;
     timer.cancel = this.#kernel.schedule(realMs, () =>

@@ -1,7 +1,7 @@
 /**
- * Wraps a node's log store and reports to the laws which writes have become durable and which entries are read. After a
- * truncation the wrapper reads the new entries back at once, as a leader would do later. So a cache or a block that
- * still holds removed entries is always detected, and not only once in a thousand runs.
+ * Wraps a node's log store, and reports durable writes and read entries to the invariant checkers. After a truncation
+ * the wrapper immediately reads the new entries back, as a leader would do later. This reliably detects a store that
+ * still returns truncated entries, for example from a cache; ordinary reads would hit such a bug only rarely.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { Write } from '../../raft/contract/io.ts';
@@ -29,7 +29,7 @@ export function observedLog(
     const before = cuts;
     kernel.promised();
     log.read(from, to, bytesMax, (error, entries) => {
-      // A read that overlaps a truncation may or may not see the removed entries, so it is not reported to the laws.
+      // A read that overlaps a truncation may or may not see the removed entries, so do not report it to the checkers.
       const isSettled = before % 2 === 0 && cuts === before;
       if (error === null && isSettled) observe({ type: 'read', node, from, entries });
       done(error, entries);
@@ -37,7 +37,8 @@ export function observedLog(
   };
   const readBack = ({ truncateFrom, append }: Write): void => {
     const last = append.at(-1)?.index ?? 0;
-    // Read from the truncation point, and also the last entry alone, which the store looks up under another key.
+    // Read all entries from the truncation point on, and then the last entry alone. The store looks up the two reads
+    // under different database keys, so both need testing.
     for (const from of new Set([truncateFrom ?? last, last])) {
       read(from, last, PAGE_BYTES, (error) => {
         if (error === null || !self.isAlive || isOfTheDisk(error)) return;
@@ -76,7 +77,7 @@ export function observedLog(
   };
 }
 
-/** Reads all entries that the log had when it was opened, from after its base to its last entry. */
+/** Reads all entries that the log contained when it was opened, from the first uncompacted entry to the last. */
 export async function readAll(log: LogStore): Promise<readonly Entry[]> {
   const { base, last } = log.recovered;
   const entries: Entry[] = [];

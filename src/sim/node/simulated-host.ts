@@ -1,4 +1,4 @@
-/** Implements `NodeHost` (clock, random numbers, disk, network) for a simulated node, on events of the kernel. */
+/** Implements `NodeHost`, a node's interface to its clock, random numbers, disk and network, for the simulator. */
 import type { Output } from '../../raft/contract/io.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { SessionLimits } from '../../kv/sessions/session-table.ts';
@@ -27,7 +27,7 @@ export interface Tuning {
   /** The size of a snapshot chunk. @default 2,048, so that even the snapshot of a small state has several chunks */
   readonly snapshotChunkBytes?: number;
   readonly scrubPace?: ScrubPace;
-  /** How long one turn of the node's event loop takes, in virtual milliseconds. @default 0 */
+  /** How long one iteration of the node's event loop takes, in virtual milliseconds. @default 0 */
   readonly turnMs?: number;
   /** The free disk space at the start. @default unknown */
   readonly freeBytes?: number | null;
@@ -39,10 +39,10 @@ export interface Surroundings extends Omit<Tuning, 'freeBytes'> {
   readonly random: RandomStream;
   readonly disk: ProcessDisk;
   readonly levels: VersionRange;
-  /** Returns the free disk space. After null (unknown) the node stops polling for it. */
+  /** Returns the free disk space, or null if it is unknown. The node stops polling once it has received null. */
   freeBytes(this: void): number | null;
   observe(this: void, observation: Observation): void;
-  /** Returns the incarnation, as 32 hex digits, for the next data directory that the node creates. */
+  /** Returns the incarnation (the unique id of a data directory, 32 hex digits) for the node's next new directory. */
   incarnation(this: void): string;
   opened(this: void, member: MemberId): void;
   readonly tap: LoopTap;
@@ -117,7 +117,10 @@ function callerOf(client: SimulatedSocket | null): ClientCaller {
   return client?.owner.caller?.() ?? callerAt(client?.owner.host ?? '');
 }
 
-/** Wraps a data directory and reports to the laws which member owns it and what its log contains when opened. */
+/**
+ * Wraps a data directory. The wrapper tells the invariant checkers which member owns the directory, and which entries
+ * its log contains when it is opened.
+ */
 function observedDirectory(
   directory: NodeDirectory,
   self: Incarnation,
@@ -182,14 +185,17 @@ function membershipOf({ identity }: NodeDirectory): Membership {
   };
 }
 
-/** The incarnation of a node's n-th directory. Traces show it as `n3#2`. */
+/**
+ * Returns the incarnation (the id of a data directory) for a node's `place`-th directory. Simulated incarnations are
+ * sequential, so traces can show the second directory of node n3 as `n3#2`.
+ */
 export function incarnationAt(place: number): string {
   return place.toString(16).padStart(32, '0');
 }
 
 /**
- * Returns the hooks that report the node's messages, writes, applied entries and reads to the laws. The state digest is
- * calculated at every 16th index, so that the digests of different nodes can be compared.
+ * Returns the hooks that report the node's messages, writes, applied entries and reads to the invariant checkers. Every
+ * node also reports a hash of its state at every 16th log index, so that the checkers can compare the nodes' states.
  */
 export function observingTap(
   member: () => MemberId,

@@ -1,6 +1,6 @@
 /**
- * One node of the cluster: its settings, its disk, and its processes one after another. It runs the product's own
- * `RunningNode` on simulated hardware.
+ * One node of a simulated cluster: its settings, its disk, and the process that currently runs on it, if any. Each
+ * process runs the production class `RunningNode` on simulated hardware.
  */
 import type { MemberWish } from '../../server/cluster/changes.ts';
 import { RunningNode } from '../../server/node/node.ts';
@@ -31,8 +31,9 @@ export interface World {
 }
 
 /**
- * - `kill`: the process dies and its machine continues. The disk's cache remains, and connections are closed.
- * - `power cut`: the machine fails too. Unsynced writes may be lost, and the other nodes are not told.
+ * How a node crashes:
+ * - `kill`: only the process dies. The page cache survives, and the operating system closes the connections.
+ * - `power cut`: the whole machine fails. Unsynced writes may be lost, and the connections are left half-open.
  */
 export type Death = 'kill' | 'power cut';
 
@@ -40,14 +41,14 @@ interface Process {
   readonly self: Incarnation;
   readonly disk: ProcessDisk;
   readonly running: RunningNode;
-  /** The highest feature level that the software version of this process supports. */
+  /** The highest feature level (version of the wire and storage formats) that this process supports. */
   readonly levelMax: number;
 }
 
 export class SimulatedNode {
   /** The node's name, such as `n1`. It is also the name of its host. */
   readonly id: string;
-  /** The member id (name and incarnation) of the node's current data directory. */
+  /** The node's current member id: its name plus its incarnation, the unique id of its data directory. */
   member: MemberId;
   readonly disk: SimulatedDisk;
   /**
@@ -55,16 +56,18 @@ export class SimulatedNode {
    * does not poll the free space, which saves simulation events.
    */
   freeBytes: number | null;
-  /** The feature levels that the node's software version supports. A change takes effect at the next start. */
+  /** The feature levels (wire and storage format versions) that the node supports from its next start on. */
   levels: VersionRange = LEVELS;
-  /** Callbacks for every step of a durable disk operation on this node. A callback may crash the process there. */
+  /** Callbacks that run at each stage of a durable disk operation on this node. A callback may crash the process. */
   readonly watchers = new Set<(step: DurableStep) => void>();
   readonly #settings: NodeSettings;
   readonly #tuning: Tuning;
   readonly #world: World;
   #process: Process | null = null;
   #starts = 0;
-  /** Maps a software version, identified by its highest feature level, to the time when its last process ended. */
+  /**
+   * When each software version last ran on this node. The key is the highest feature level that the version supports.
+   */
   readonly #ranUntilMs = new Map<number, number>();
   #directories = 0;
   #stopping = false;
@@ -89,7 +92,10 @@ export class SimulatedNode {
     return this.#process !== null;
   }
 
-  /** Returns the last time at which this node ran a process that supports the feature level; -Infinity for never. */
+  /**
+   * Returns the latest time at which this node ran a software version that supports the feature level (format version)
+   * `level`; -Infinity if it never has.
+   */
   supportedUntilMs(level: number): number {
     if (this.#process !== null && this.#process.levelMax >= level) return this.#world.kernel.now();
     return Math.max(...[...this.#ranUntilMs].map(([max, untilMs]) => (max >= level ? untilMs : -Infinity)));
@@ -108,8 +114,8 @@ export class SimulatedNode {
   }
 
   /**
-   * True if the node needs a snapshot from a peer, because it lacks compacted entries, or if its Raft core has not
-   * started yet, as after the loss of all data.
+   * True in two cases: the node needs a snapshot, because the leader has compacted the entries that it lacks; or the
+   * node's Raft core has not started yet, for example after the node has lost all its data.
    */
   get isBehind(): boolean {
     return this.running !== null && (this.running.core?.isBehind ?? true);
@@ -120,8 +126,8 @@ export class SimulatedNode {
   }
 
   /**
-   * Sets the reported free space to `share` times the node's disk reserve; null restores the initial free space. Has no
-   * effect if the disk does not report its free space.
+   * Simulates low disk space: sets the reported free space to `share` times the setting `diskReserveBytes`. A `share`
+   * of null restores the initial free space. Has no effect if the disk does not report its free space.
    */
   leaveFree(share: number | null): void {
     if (this.freeBytes === null) return;
@@ -131,7 +137,7 @@ export class SimulatedNode {
   }
 
   /**
-   * True if a disk operation has ever failed or disk space has been low. Only then may a process end with IO_FAILED.
+   * True if a disk operation has ever failed or disk space has been low. Only then may a process exit with IO_FAILED.
    */
   get hasHadDiskTrouble(): boolean {
     return this.disk.hasRefused || this.#hasRunShort;
@@ -158,8 +164,8 @@ export class SimulatedNode {
     disk.onStep = (step) => {
       for (const watch of this.watchers) watch(step);
     };
-    // A process that is killed in the middle of a turn still runs its code to the end of that turn. Drop what it
-    // reports from then on, because a real process would be dead.
+    // The simulator cannot interrupt running code, so a killed process still finishes its current event-loop turn.
+    // Ignore what the process reports after the kill, because a real process would already be dead.
     const observe = (observation: Observation): void => {
       if (self.isAlive) this.#world.observe(observation);
     };

@@ -1,7 +1,7 @@
 /**
- * Creates the clients of a run. There are a few machines, each with one SDK instance that several clients share, which
- * would expose answers delivered to the wrong client. Some machines know only one or two nodes, which must forward
- * their requests.
+ * Creates the clients of a simulation run. They run on a few machines. The clients of a machine share one SDK instance,
+ * to detect responses that the SDK delivers to the wrong client. Some machines can reach only one or two nodes, so
+ * those nodes must forward their requests to the leader.
  */
 import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
@@ -24,13 +24,13 @@ import { Watcher } from './watcher.ts';
 const CALLERS = ['a', 'b', 'c'] as const;
 const PINNED_PERCENT = 50;
 /**
- * The percentage of clients that only read. They never wait for a write, so they keep testing the reads of a node that
- * cannot commit.
+ * The percentage of clients that only read. Such clients never block on a write, so they keep testing reads while a
+ * node cannot commit.
  */
 const READER_PERCENT = 25;
 /** The percentage of client machines that use sessions. The others test the behaviour without sessions. */
 const SESSIONS_PERCENT = 60;
-/** The times to live of sessions. The short ones expire during a failover, or are renewed just before they expire. */
+/** The session TTLs to choose from. The short TTLs test expiry during a failover, and last-moment renewal. */
 const SESSION_TTLS_MS = [400, 1_500, 60_000] as const;
 /** The number of client machines that run a `LeaseHolder`. */
 const HOLDERS = 2;
@@ -49,7 +49,7 @@ export interface AllClients {
   readonly crowds: readonly FloodClients[];
 }
 
-/** Returns the number of recorded requests of all clients that have not ended yet. */
+/** Returns the number of recorded requests that are still in flight, summed over all clients. */
 export function openIn({ clients, holders, lockHolders, trespassers, haulers, crowds }: AllClients): number {
   const callers = [...clients, ...holders, ...lockHolders, ...trespassers, ...haulers, ...crowds];
   return callers.reduce((sum, { open }) => sum + open, 0);
@@ -63,15 +63,15 @@ export interface AllClientsOptions {
   readonly pace: Pace;
   readonly aheadMs: HolderWorld['aheadMs'];
   /**
-   * The consistency levels from which most reads draw theirs.
-   * @default none: linearizable and local reads only
+   * Additional read consistency levels. Most reads use a level that is chosen randomly from this list.
+   * @default none: all reads are linearizable or local
    */
   readonly levels?: readonly WantedLevel[];
-  /** The checker to which lock clients report their answers. @default null: no client uses a lock */
+  /** The checker to which lock clients report the responses that they get. @default null: no client uses a lock */
   readonly locks?: LockBook | null;
   /** The number of machines with a client that sends large requests. @default 0 */
   readonly haulers?: number;
-  /** The number of machines with many clients that all send requests at once during a flood fault. @default 0 */
+  /** The number of machines that can flood the cluster with requests from many clients at once. @default 0 */
   readonly crowds?: number;
 }
 
@@ -98,8 +98,8 @@ export function hireCrew(
   const haulers: BulkClient[] = [];
   const clients = hosts.flatMap((host, place) => {
     const shape = random.stream(`client ${host} shape`);
-    // A pinned machine uses only one or two nodes. The first machine is never pinned, so it survives any node's
-    // failure.
+    // A pinned machine connects to only one or two nodes. The first machine is never pinned, so that at least one
+    // machine can fail over to any node.
     const isPinned = shape.chance(PINNED_PERCENT) && place > 0;
     const reach = {
       seeds: isPinned ? someOf(endpoints, shape) : endpoints,
@@ -168,7 +168,7 @@ export function hireCrew(
   );
   const crowds = Array.from({ length: crowding }, (_, place) => {
     const host = `m${place + 1}`;
-    // Only the first crowd uses a session, so that overload is also tested without sessions.
+    // Only the first flooding machine uses a session, so that overload is also tested without sessions.
     const reach = { seeds: endpoints, discover: true, sessions: place === 0, sessionTtlMs: 60_000 };
     const known = anyCaller(host, random.stream(`caller ${host}`));
     const machine = new ClientMachine(host, world.kernel, { caller: known });
@@ -179,7 +179,8 @@ export function hireCrew(
 }
 
 /**
- * Draws the one or two nodes to which a machine is pinned. With two, the SDK retries slow requests at the other node.
+ * Draws the one or two nodes that a client machine may connect to. If there are two, the SDK retries slow requests at
+ * the other node.
  */
 function someOf(endpoints: readonly string[], shape: RandomStream): readonly string[] {
   const first = shape.below(endpoints.length);

@@ -1,8 +1,9 @@
 /**
- * A client with large requests: about a hundred keys are written, compared, read and deleted together, or deleted with
- * their lease. A node executes such a request in steps (src/kv/entry/unfinished-entry.ts) over several turns
- * (src/server/writes/long-writes.ts), while other requests wait. At the end of the run, after the faults, the client
- * sends one more read, which must be answered without creating a new SDK instance.
+ * A client that sends large requests, each of which writes, compares, reads or deletes about a hundred keys. It also
+ * lets leases with that many keys expire. This tests requests that a node executes in steps, over several event-loop
+ * turns, while other requests wait (src/kv/entry/unfinished-entry.ts, src/server/writes/long-writes.ts). After the
+ * faults have stopped, the client sends a final read through the same SDK instance, to check that the SDK has
+ * recovered.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { KeyRange, Operation, PutOperation, Query, TxnStep } from '../../kv/contract/operation.ts';
@@ -19,7 +20,7 @@ import type { Pace } from './recording/recorded-client.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 
 const KEYS = 160;
-/** The most puts in one transaction. It leaves room for other steps within the limit of 128 operations. */
+/** The maximum number of puts in one transaction. It is below the limit of 128 operations, to allow for other steps. */
 const PUTS_MAX = 120;
 const PAUSE_MS_MAX = 800;
 const TTLS_MS = [300, 1_500] as const;
@@ -116,8 +117,8 @@ export class BulkClient {
   }
 
   /**
-   * Draws a transaction that deletes the first half of the keys and writes some of the second half. Its last step is an
-   * increment, which fails and rolls everything back if the incremented key holds a text.
+   * Draws a transaction that deletes the first half of this client's keys and writes some of the second half. The last
+   * step is an increment. If the incremented key is not numeric, that step fails and rolls the transaction back.
    */
   #replace(): Operation {
     const range = { start: keyAt(0), end: keyAt(KEYS / 2) };

@@ -1,7 +1,7 @@
 /**
- * Many clients on one machine that all send requests at once during a flood fault: more than the nodes accept
- * (server/clients/admission.ts). Each client increments and reads its own counter, so the log reveals requests that
- * were applied despite a refusal, or applied twice. Outside of a flood the clients send nothing.
+ * Many clients on one machine that overload the cluster. During a flood fault they all send requests at once, more than
+ * the nodes admit (server/clients/admission.ts); at other times they send nothing. Each client increments and reads its
+ * own counter. This reveals any request that was applied although it was refused, or that was applied twice.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { RandomStream } from '../kernel/random.ts';
@@ -31,7 +31,7 @@ export class FloodClients {
   readonly #draws: RandomStream;
   readonly #recording: Recording;
   #everyMs: number | null = null;
-  /** Increases whenever the flood's interval changes, so that the timer of the previous flood stops itself. */
+  /** A generation counter that increases whenever the interval changes. A timer of an older generation stops itself. */
   #floods = 0;
 
   constructor({ name, driver, draws, recording }: FloodClientsParts) {
@@ -43,12 +43,12 @@ export class FloodClients {
     this.#recording = recording;
   }
 
-  /** The number of open requests. */
+  /** The number of requests in flight. */
   get open(): number {
     return this.#members.reduce((sum, { caller }) => sum + caller.open, 0);
   }
 
-  /** Sets the interval at which all clients of the crowd send a request; null stops them. */
+  /** Makes every idle client send a request every `everyMs` milliseconds; null stops the flood. */
   flood(everyMs: number | null): void {
     if (everyMs === this.#everyMs) return;
     this.#everyMs = everyMs;
@@ -57,7 +57,7 @@ export class FloodClients {
   }
 
   work(): void {
-    // Nothing to start: a crowd sends requests only after `flood` has set an interval.
+    // Nothing to start: these clients send requests only after `flood` has set an interval.
   }
 
   rest(): void {

@@ -1,11 +1,12 @@
 /**
- * A client that holds one lease after another and checks that none expires early: a lease must last for its time to
- * live, in true time, from the sending of its last successful renewal. The client renews early or at the last moment,
- * removes keys from the lease, revokes the lease, or stops renewing and waits until the keys are gone.
+ * A client that holds one lease after another and checks that no lease expires early. A lease must last for its TTL,
+ * counted from when its last successful renewal was sent, on the simulator's clock and not on a node's clock. The
+ * client renews early or at the last moment, detaches keys, revokes the lease, or stops renewing and waits for the keys
+ * to be deleted.
  *
- *   grant ─► put keys with it ─► renew, renew, … ─► stop ─► the keys are deleted together and not too early
+ *   grant ─► put keys with the lease ─► renew, renew, … ─► stop ─► the keys are deleted together and not too early
  *
- * Its changes to the keys are recorded, so that the checkers know which keys must exist.
+ * The client records its writes, so that the checkers know which keys must exist.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
@@ -21,16 +22,19 @@ import { ClientLoop } from './recording/client-loop.ts';
 const TTLS_MS = [150, 600, 2_000] as const;
 const RENEWALS_MAX = 6;
 const KEYS = ['a', 'b', 'c', 'd'] as const;
-/** A last-moment renewal is sent at most this long before or after the lease is due to expire. */
+/** Some renewals race with the lease's expiry: they are sent within this many milliseconds before or after it. */
 const LAST_MOMENT_MS = 60;
-/** To catch early expiry, the client reads a lease's keys at most this many milliseconds before the lease is due. */
+/** To detect early expiry, the client reads a lease's keys at most this many milliseconds before they should expire. */
 const CLOSE_MS = 8;
 
 export interface HolderWorld {
   readonly driver: Driver;
   /** The longest pause between two reads that poll whether a lease's keys still exist. */
   readonly lookMsMax: number;
-  /** Returns the most milliseconds that leaders' clocks may have gained on true time between the two times. */
+  /**
+   * Returns the most that a leader's clock may have gained on the simulator's clock between `fromMs` and `toMs`, in
+   * milliseconds. A clock gains by running fast or by jumping ahead.
+   */
   aheadMs(this: void, fromMs: number, toMs: number): number;
 }
 
@@ -59,8 +63,8 @@ export class LeaseHolder {
   readonly #draws: RandomStream;
   readonly #shift: ClientLoop;
   /**
-   * A generation number in this client's key names. It increases after a write without an answer, so that the client
-   * moves on to fresh keys: that write may still take effect.
+   * A generation number that is part of this client's key names. When a write gets no response, it may still take
+   * effect later, so the client increments this number and continues with fresh keys.
    */
   #lives = 0;
   #values = 0;
@@ -131,7 +135,9 @@ export class LeaseHolder {
     return renewedAt + ttlMs - this.#program.now() + this.#draws.between(-LAST_MOMENT_MS, LAST_MOMENT_MS);
   }
 
-  /** Sends a renewal. Returns false only if the answer says that the lease has ended. */
+  /**
+   * Renews the lease. Returns false if the cluster reports that the lease no longer exists, and true in other cases.
+   */
   async #renew(held: Held): Promise<boolean> {
     const sentAt = this.#program.now();
     const operation = encodeOperation({ type: 'leaseRenew', ids: [held.id] });
@@ -166,12 +172,15 @@ export class LeaseHolder {
     const operation = encodeOperation({ type: 'leaseRevoke', id });
     const answer = await this.#program.unrecorded({ kind: 'write', operation });
     if (answer?.type !== 'written') return false;
-    // The read is recorded, so the linearizability checkers verify that the revocation has deleted the keys.
+    // This read is recorded in the history, so the linearizability checkers verify that the keys were deleted.
     await this.#look();
     return false;
   }
 
-  /** Returns whether the lease's keys exist; null without an answer. Throws if they vanished early or only in part. */
+  /**
+   * Returns whether the lease's keys exist; null if the read got no response. Throws if the keys were deleted too
+   * early, or if only some of them were deleted.
+   */
   async #isThere(held: Held): Promise<boolean | null> {
     const found = await this.#look();
     if (found === null) return null;
@@ -201,7 +210,8 @@ export class LeaseHolder {
   }
 
   /**
-   * Sends a write to the lease's keys. Returns false if it had no answer, or was refused because the lease has ended.
+   * Sends a write to the lease's keys. Returns false if the write got no response, or failed because the lease has
+   * expired.
    */
   async #writeTo(held: Held, operation: Operation): Promise<boolean> {
     const answer = await this.#caller.ask({ type: 'write', operation }, CALL_MS);

@@ -1,12 +1,13 @@
 /**
- * A program that increments a counter under a lock, by a read and a put. Sometimes it pauses in between for longer than
- * its lease lives, and then continues with its old token.
+ * A client that increments a counter under a lock, with a read followed by a put. Sometimes it pauses between the two
+ * until its lease has expired, and then writes with its stale fencing token. To wait for the lock, the client creates a
+ * ticket: a key in the lock's wait queue, attached to the client's lease. The oldest ticket holds the lock.
  *
- *   lease ─► ticket ─► first in line? ─► read ─► (pause) ─► write with the token ─► … ─► release, or stop renewing
- *                            ▲  no │                 └─► FENCED: another lease, another ticket
+ *   lease ─► ticket ─► oldest ticket? ─► read ─► (pause) ─► write with the token ─► … ─► release, or stop renewing
+ *                            ▲  no │                          └─► FENCED: start again with a new lease
  *                            └─────┘
  *
- * The program sends the requests of the lock protocol itself, without the SDK's lock, so that every answer is checked.
+ * The client implements the lock protocol itself instead of using the SDK's lock, so that it can check every response.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type {
@@ -51,7 +52,7 @@ export interface LockWorld {
   readonly book: LockBook;
 }
 
-/** A client's place in the lock's queue. The ticket is deleted when its lease ends. */
+/** A ticket is the key that represents a client in the lock's wait queue. It is deleted when its lease expires. */
 interface Ticket {
   readonly lease: bigint;
   readonly ttlMs: number;
@@ -123,7 +124,8 @@ export class LockHolder {
   }
 
   /**
-   * Polls until the ticket is first in line and so holds the lock. Returns false if it is deleted or the client stops.
+   * Polls until the client's ticket (its key in the lock's wait queue) is the oldest, and so holds the lock. Returns
+   * false if the ticket was deleted or the client is stopped.
    */
   async #isItsTurn(ticket: Ticket): Promise<boolean> {
     const own = Buffer.from(ticketKey(LINE, ticket.token));
@@ -159,7 +161,7 @@ export class LockHolder {
     }
   }
 
-  /** Overwrites the value of the client's ticket, to test that this does not change the ticket's fencing token. */
+  /** Overwrites the value of the client's key in the wait queue, to test that the fencing token stays the same. */
   async #proclaim({ token }: Ticket): Promise<void> {
     const key = ticketKey(LINE, token);
     await this.#write({
@@ -170,8 +172,8 @@ export class LockHolder {
   }
 
   /**
-   * Reads the counter and writes it back plus one, with the fencing token. Returns false if the lock is lost, or if the
-   * write had no answer: such a write may still take effect for as long as its token is current.
+   * Reads the counter, and writes the incremented value with the fencing token. Returns false if the client must stop
+   * using the lock: the lock was lost, or the write got no response and may still take effect later.
    */
   async #addOne({ token, ttlMs }: Ticket): Promise<boolean> {
     const { book } = this.#world;
@@ -210,7 +212,7 @@ export class LockHolder {
     return { type: 'txn', when: [], do: [counted, inner], otherwise: [] };
   }
 
-  /** Asks the cluster whether the token is current, as an external resource would, and checks the answer. */
+  /** Asks the cluster whether the fencing token is current, as an external resource would, and checks the response. */
   async #ask(token: Revision): Promise<void> {
     const { known } = this.#world.book;
     const query = { type: 'fenceVerify', line: LINE, token } as const;

@@ -61,8 +61,9 @@ export class Prober {
   }
 
   /**
-   * Creates a new SDK driver for each probe. An old connection may lead to a failed machine, which the SDK needs up to
-   * 5 s to notice; that delay is not the node's fault. Sessions are off, so that probes do not depend on each other.
+   * Creates a new SDK instance for each probe. A reused connection might be half-open, which the SDK needs up to 5 s to
+   * notice, and the probe would wrongly blame that delay on the node. Sessions are disabled, so that probes do not
+   * depend on each other.
    */
   #connect(): Driver {
     const reach = { seeds: [this.#node.endpoint], discover: false, sessions: false, sessionTtlMs: 1_000 };

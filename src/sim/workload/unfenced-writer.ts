@@ -1,7 +1,8 @@
 /**
- * A client that tries to write under a fenced prefix without holding the lock: with single writes, transactions and
- * range deletes, with no token, a stale token or the token of another lock. It also sets and removes fences on a
- * separate prefix, where the linearizability checkers judge which writes are permitted.
+ * A client that tries to write keys that a lock protects, without holding the lock. It sends single writes,
+ * transactions and range deletes, each with no fencing token, a stale token or a token for another lock. The cluster
+ * must refuse them all. The client also turns lock protection on and off for a separate key prefix and writes to that
+ * prefix; the linearizability checkers verify the results of those writes.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Fence, Operation, WriteOperation } from '../../kv/contract/operation.ts';
@@ -16,11 +17,14 @@ import type { Recording } from './recording/recorded-caller.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 
 const AWAY_MS_MAX = 1_500;
-/** The line of a second lock, which no client ever takes, so that no token is valid for it. */
+/** The key prefix of a second lock. No client ever acquires this lock, so no fencing token is valid for it. */
 const OTHER_LINE = lineOf('lock', 'other');
 const OWN_PREFIX = bytes('h/');
 const OWN_KEY = bytes('h/a');
-/** Two nested fences that this client sets and removes. Where both cover a key, the longer prefix applies. */
+/**
+ * Two nested key prefixes for which this client turns lock protection on and off. If both protect a key, the lock of
+ * the longer prefix applies.
+ */
 const OWN_FENCES = [
   { prefix: OWN_PREFIX, line: OTHER_LINE },
   { prefix: OWN_KEY, line: LINE },
@@ -85,7 +89,7 @@ export class UnfencedWriter {
     return answer?.type === 'written' && answer.reply.type !== 'failure';
   }
 
-  /** Draws a fence that can never be valid: a token older than `newest`, a token for another lock, or no fence. */
+  /** Draws an invalid fencing token for a write: one older than `newest`, one for another lock, or none at all. */
   #uselessFence(newest: number): { readonly fence?: Fence } {
     const kind = this.#draws.below(3);
     if (kind === 0 && newest > 1) return { fence: { line: LINE, token: newest - 1 } };
@@ -108,7 +112,7 @@ export class UnfencedWriter {
     }
   }
 
-  /** Wraps the write in a transaction, after a read and sometimes nested, to test that fences apply there too. */
+  /** Wraps the write in a transaction, which is sometimes nested, to test that fencing also applies in transactions. */
   #hidden(write: WriteOperation): Operation {
     const inner = { type: 'txn', when: [], do: [write], otherwise: [] } as const;
     const step = this.#draws.chance(50) ? write : inner;

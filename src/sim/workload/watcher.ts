@@ -1,7 +1,7 @@
 /**
- * A client that watches a range and records all notifications for the check at the end (laws/service/watches.ts). It speaks the
- * wire protocol directly, so that it can grant flow-control credit late and switch nodes at random. After each
- * interruption it resumes after the last revision that it received completely.
+ * A client that watches a key range and records all notifications, which laws/service/watches.ts checks after the run.
+ * The client speaks the wire protocol directly instead of using the SDK, so that it can delay its flow-control credit
+ * and switch nodes at random. After each reconnect it resumes after the last revision that it received completely.
  */
 import type { KeyRange, Revision } from '../../kv/contract/operation.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
@@ -28,7 +28,7 @@ const LOOK_MS = 400;
 /** After this long without a message, the watcher reconnects to a randomly chosen node. */
 const SILENCE_MS_MAX = 2_000;
 const RETRY_MS = 100;
-/** The flow-control windows of watches, in bytes: enough for one event, for a few events, or for all. */
+/** The flow-control windows that a watcher picks from, in bytes: enough for one event, a few events, or all events. */
 const CREDITS = [1, 300, 100_000] as const;
 const PAY_MS_MAX = 1_500;
 const LATE_PERCENT = 10;
@@ -58,7 +58,7 @@ export class Watcher implements WatchStory {
   #heardAt = 0;
   /** The first revision that the watcher has not received yet. A new connection resumes from here. */
   #next: Revision = 1;
-  /** The events received so far of a revision that is split over several messages. */
+  /** Buffers the events of a revision that is split over several messages, until the last message arrives. */
   #parts: WatchEvent[] = [];
   #working = false;
 
@@ -77,7 +77,7 @@ export class Watcher implements WatchStory {
     this.sights.push({ type: 'from', revision: this.#next });
   }
 
-  /** The number of revisions that the watcher has received, counting a repeated revision each time. */
+  /** The number of revisions that the watcher has received. A revision that was received twice counts twice. */
   get told(): number {
     return this.sights.filter(({ type }) => type === 'batch').length;
   }
@@ -88,7 +88,7 @@ export class Watcher implements WatchStory {
     this.#lookAfterIt();
   }
 
-  /** Stops the random switches of nodes and the delays of credit, so that the watcher catches up. */
+  /** Stops switching nodes at random and stops delaying flow-control credit, so that the watcher catches up. */
   rest(): void {
     this.#working = false;
   }

@@ -1,4 +1,4 @@
-/** Prints requests and answers on one line, for the trace. */
+/** Formats a request or response as a single line for the simulation trace. */
 export function textOf(value: object): string {
   return JSON.stringify(value, (_key, each: unknown) => {
     if (typeof each === 'bigint') return `${each}`;

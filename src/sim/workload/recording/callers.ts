@@ -1,4 +1,4 @@
-/** Draws the caller identity under which the nodes see a client machine. */
+/** Chooses the identity (certificate, token or address) with which a simulated client machine connects to nodes. */
 import type { ClientCaller } from '../../../kv/contract/caller.ts';
 import { callerAt, callerNamed } from '../../../wire/names/callers.ts';
 import type { RandomStream } from '../../kernel/random.ts';
@@ -6,8 +6,8 @@ import type { RandomStream } from '../../kernel/random.ts';
 const ADDRESSES = 3;
 
 /**
- * Draws a machine's caller identity: its own certificate, a token shared with other machines, a fixed address, or an
- * address that varies between connections.
+ * Chooses a client machine's identity at random: its own certificate, a token shared with other machines, a fixed
+ * address, or an address that varies between connections.
  */
 export function anyCaller(host: string, draws: RandomStream): () => ClientCaller {
   return draws.pick([

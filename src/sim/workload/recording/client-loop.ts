@@ -1,6 +1,9 @@
 import type { Recording } from './recorded-caller.ts';
 
-/** Starts and stops the main loop of a simulated client. At most one loop runs; it must return once `isOn` is false. */
+/**
+ * Starts and stops the main loop of a simulated client, and ensures that the loop never runs twice at the same time.
+ * The loop function must return once `isOn` is false.
+ */
 export class ClientLoop {
   readonly #recording: Recording;
   readonly #run: () => Promise<void>;

@@ -1,4 +1,4 @@
-/** Helpers for simulated clients: waiting in virtual time, and sending unrecorded requests such as lease grants. */
+/** Helpers for simulated clients: sleeping in virtual time, and sending requests that the history does not record. */
 import type { Driver } from '../../../client/requests/driver.ts';
 import type { Answer } from '../../../client/engine/state/request.ts';
 import { QuorateError } from '../../../wire/errors.ts';
@@ -30,7 +30,7 @@ export class Program {
     });
   }
 
-  /** Sends a request without recording it in the history. Returns null if the SDK fails it with a QuorateError. */
+  /** Sends a request without recording it in the history. Returns null if the request fails with a QuorateError. */
   async unrecorded(work: Work): Promise<Answer | null> {
     try {
       return await this.#driver.call(work, { timeoutMs: CALL_MS, signal: undefined });

@@ -1,11 +1,11 @@
 /**
- * A client that records each request and its answer for the checkers. If the outcome of a write is unknown, the client
- * asks the cluster to resolve it. If that fails too, the write is recorded as unknown, and the client continues under a
- * new name.
+ * Sends requests, and records each request and its response in the history that the checkers verify. If the outcome of
+ * a write is unknown, the client asks the cluster whether the write was applied. If that query fails too, the write is
+ * recorded as unknown. Such a write stays pending forever, so the client continues under a new name in the history.
  *
- *   sent ──► answered: recorded
- *        └─► unknown ──► resolved ──► applied: recorded with its reply, or never applied
- *                                 └─► no answer in time
+ *   sent ──► answered: recorded with its reply
+ *        └─► outcome unknown ──► ask the cluster ──► recorded as applied, with its reply, or as never applied
+ *                                                └─► no answer in time: recorded as unknown
  */
 import type { Driver } from '../../../client/requests/driver.ts';
 import type { Answer } from '../../../client/engine/state/request.ts';
@@ -52,14 +52,15 @@ export class RecordedCaller {
     this.#recording = recording;
   }
 
-  /** The number of open requests: 0 or 1. */
+  /** The number of requests in flight: 0 or 1. */
   get open(): number {
     return this.#open;
   }
 
   /**
-   * Sends and records a request. Returns its answer, which may come from resolving an unknown outcome. Returns null if
-   * there was no answer or the request was not applied. Rejects if a law is broken.
+   * Sends a request, records it in the history, and returns its response. If the outcome of a write is unknown, the
+   * cluster is asked for the stored response. Returns null if there was no response or the request was not applied.
+   * Rejects if the response violates an invariant.
    */
   async ask(asked: Asked, timeoutMs: number): Promise<Answer | null> {
     const callId = this.#recording.nextCallId();
@@ -157,8 +158,8 @@ export class RecordedCaller {
   }
 
   /**
-   * Throws if the cluster says that it has dropped the reply to this write. The SDK acknowledges a reply only when it
-   * no longer needs it, so a reply that the SDK still asks for must still be stored in the session.
+   * Throws if the cluster reports that it has already discarded its reply to this write. A session must store each
+   * reply until the SDK acknowledges it, and the SDK never asks for a reply that it has acknowledged.
    */
   #checkCount(reply: Reply): void {
     if (reply.type !== 'failure' || !LET_GO.has(reply.failure.code)) return;
@@ -195,18 +196,21 @@ type Recorded =
   | Extract<Asked, { type: 'write' }>
   | (Omit<Extract<Asked, { type: 'read' }>, 'level'> & { readonly level: ReadLevel });
 
-/** Returns the request as the history stores it, without a staleness bound. `#checkBound` checks that bound instead. */
+/**
+ * Converts a request to the form that the history stores. For a read this drops the staleness bound, which
+ * `#checkBound` verifies separately.
+ */
 function recorded(asked: Asked): Recorded {
   return asked.type === 'read' ? { ...asked, level: levelOf(asked.level) } : asked;
 }
 
 export const RESOLVE_MS = 4_000;
-/** How late after its deadline a call may end: timers use whole milliseconds, but virtual times have fractions. */
+/** How late a call may complete after its deadline. Timers round to whole milliseconds, but virtual time does not. */
 const TIMER_MS = 2;
 
 const LET_GO: ReadonlySet<string> = new Set(['SEQUENCE_ACKNOWLEDGED', 'RESOLVED_NEVER']);
 
-/** Errors that a working cluster never returns to a correct client, whatever the faults are. */
+/** Error codes that a correct cluster never returns to a correct client, even under faults. They fail the run. */
 const UNEXPECTED: ReadonlySet<string> = new Set([
   'INTERNAL',
   'FRAME_INVALID',

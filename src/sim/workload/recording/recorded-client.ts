@@ -1,4 +1,4 @@
-/** A client that sends one request after another, on the few keys that all clients use. */
+/** A client that sends random requests, one at a time, on the small set of keys that all clients share. */
 import { isQueryResult } from '../../../kv/contract/query-kinds.ts';
 import type { Driver } from '../../../client/requests/driver.ts';
 import type { Answer } from '../../../client/engine/state/request.ts';
@@ -53,7 +53,7 @@ export class RecordedClient {
     this.#recording = recording;
   }
 
-  /** The number of open requests: 0 or 1. */
+  /** The number of requests in flight: 0 or 1. */
   get open(): number {
     return this.#caller.open;
   }
@@ -68,7 +68,7 @@ export class RecordedClient {
     this.#thinkThenAsk();
   }
 
-  /** Stops sending new requests. A request that is already open continues. */
+  /** Stops sending new requests. A request that is already in flight is not cancelled. */
   rest(): void {
     this.#working = false;
   }

@@ -48,7 +48,9 @@ export class ClientMachine implements HostProcess {
     return true;
   }
 
-  /** Runs a task at once. Any task of the SDK may settle a promise, so the kernel is told to run promise callbacks. */
+  /**
+   * Runs a task at once. Any SDK task may settle a promise, so the simulation kernel must then run promise callbacks.
+   */
   run(task: () => void): void {
     this.#kernel.promised();
     try {

@@ -72,7 +72,7 @@ class Draft {
     return kind < 70 ? drawScan(this.#draws) : drawPast(this.#draws, this.#seen);
   }
 
-  /** Draws a key to put a text into. Counter keys are avoided, because their values must remain numbers. */
+  /** Draws a key for a put of a string value. Counter keys are excluded, because their values must remain numeric. */
   #dataKey(): string {
     const key = anyKey(this.#draws);
     return key.startsWith('n') ? register(this.#draws) : key;
@@ -89,7 +89,7 @@ class Draft {
     return { type: 'delete', target, conditions: [], returnPrevious: this.#draws.chance(50) };
   }
 
-  /** Draws an increment. One in ten targets a register, and fails if that register holds a text. */
+  /** Draws an increment. One in ten targets a register key instead of a counter, and fails on a non-numeric value. */
   #increment(): TxnStep {
     const key = this.#draws.chance(10) ? register(this.#draws) : counter(this.#draws);
     return { type: 'increment', key: bytes(key), by: BigInt(this.#draws.between(-1, 2)) };

@@ -1,6 +1,7 @@
 /**
- * The keys of the run's lock and the keys that the lock protects. Other clients sometimes delete a range that includes
- * the lock's tickets (keys.ts). That releases the lock but leaves the protected keys intact.
+ * The keys of the lock that simulated clients compete for, and the keys that the lock protects. Other clients sometimes
+ * delete a range (keys.ts) that includes the keys of the lock's wait queue. Such a delete releases the lock, but leaves
+ * the protected keys intact.
  */
 import type { FenceOperation, KeyRange } from '../../../kv/contract/operation.ts';
 import { lineOf } from '../../../wire/keys/ticket-prefixes.ts';

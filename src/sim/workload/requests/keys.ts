@@ -1,11 +1,14 @@
-/** The few keys that all clients use, and reads of them. */
+/** The small set of keys that all simulated clients share, and functions that draw random reads of those keys. */
 import type { GetQuery, KeyRange, ScanQuery } from '../../../kv/contract/operation.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 
 /** The range of the keys s0 … s5, which clients use as the elements of a set. */
 export const SET: KeyRange = { start: bytes('s'), end: bytes('t') };
 
-/** The ranges that clients use: the set, a part of it, an open-ended range, counters and a register, and no key. */
+/**
+ * The key ranges that clients use, in this order: all set elements, some set elements, a range without an upper bound,
+ * a range with a counter and a register, and a range that contains no keys.
+ */
 const RANGES: readonly KeyRange[] = [
   SET,
   { start: bytes('s2'), end: bytes('s4') },

@@ -1,14 +1,15 @@
-/** The consistency levels of the clients' reads, in plans that include reads with bounded staleness. */
+/** Chooses consistency levels for the clients' reads, in runs that test reads with bounded staleness. */
 import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { Asked } from './operations.ts';
 
-/** The staleness bounds of reads. They range from shorter than a request to longer than most faults. */
+/** The staleness bounds that reads use. The lowest is shorter than a request, the highest longer than most faults. */
 const BOUNDS_MS = [5, 60, 400, 3_000] as const;
 export const BOUNDED: readonly WantedLevel[] = BOUNDS_MS.map((maxStalenessMs) => ({ maxStalenessMs }));
 
 /**
- * Gives three in four reads a random level from `levels`. Writes, and all reads if `levels` is empty, are unchanged.
+ * Sets a read's consistency level to a random element of `levels`, with a probability of 75 %. Returns the request
+ * unchanged if it is a write, or if `levels` is empty.
  */
 export function atSomeLevel(asked: Asked, levels: readonly WantedLevel[], draws: RandomStream): Asked {
   if (asked.type !== 'read' || levels.length === 0 || draws.chance(25)) return asked;

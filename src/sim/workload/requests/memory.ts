@@ -1,6 +1,6 @@
 /**
- * What a client has learnt from its answers. It is used to draw conditions that are likely to hold, and revisions near
- * the ends of the readable history.
+ * Tracks what a client has learnt from responses. The client uses this to generate conditions that are likely to hold,
+ * and to pick revisions near the oldest and the newest readable revision.
  */
 import type { Failure, KvRecord, QueryResult, Reply, Revision } from '../../../kv/contract/operation.ts';
 
@@ -9,7 +9,7 @@ export interface Seen {
   readonly records: ReadonlyMap<string, KvRecord>;
   /** The revision of the newest answer. */
   readonly revision: Revision;
-  /** The oldest revision that can be read, as far as an answer has shown it. */
+  /** The oldest readable revision, as far as the client knows from responses. */
   readonly floor: Revision;
 }
 

@@ -1,11 +1,11 @@
 /**
- * Draws the requests of clients: every kind of operation, on only a few keys so that clients conflict. Each value is
- * written once in a run, so that a read identifies the write.
+ * Generates the clients' random requests. They cover every kind of operation, on only a few keys so that clients
+ * conflict. Each written value is unique within a run, so a read identifies the write that it observed.
  *
  *   r0 … r3   registers: put, conditional put, get, delete
  *   n0 n1     counters: increment, get
  *   s0 … s5   a set: put, delete, range delete, scan, count
- *   several   transactions over all of these, reads of earlier revisions, compactions
+ *   all keys  transactions, reads of earlier revisions, compactions
  */
 import type { Condition, KeyRange, Operation, Query, Revision } from '../../../kv/contract/operation.ts';
 import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';

@@ -1,5 +1,5 @@
 /**
- * Transactions as applications write them. any-transaction.ts has random ones.
+ * Generates transactions of the kinds that applications use. any-transaction.ts generates fully random transactions.
  *
  *   swap       if two registers are unchanged, both get a new value; otherwise both are read
  *   transfer   moves an amount from one counter to the other, unless the source is 0 or missing
@@ -28,7 +28,8 @@ function swap(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
 }
 
 /**
- * Draws a comparison of the key with what the client last saw: usually "unchanged", sometimes "has a newer version".
+ * Draws a transaction condition that compares the key with the record that the client last saw. The condition is
+ * usually "the key is unchanged", and sometimes "the key has a newer version".
  */
 function asSeen(key: string, draws: RandomStream, { records }: Seen): Compare {
   const known = records.get(key);
@@ -60,7 +61,7 @@ function nested(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
     do: [remove(member), SCAN],
     otherwise: [put(member, `${unique}m`)],
   };
-  // Sometimes increment a register, which fails on a text value and rolls back the steps before it.
+  // Sometimes increment a register key. If its value is not numeric, the step fails and rolls back the earlier steps.
   const risky = increment(draws.chance(15) ? register : 'n0', 1n);
   return {
     type: 'txn',
