@@ -1,7 +1,7 @@
 /**
- * Checks the headers of a request before a port accepts it. Browsers send whatever a web page tells them to. So a
- * request with an `Origin` is accepted only from listed origins (cross-site WebSocket hijacking), and one with an
- * unknown `Host` is refused (DNS rebinding, where the page's own name points to this machine). Pure functions.
+ * Checks the headers of a request before a port accepts it, to protect the node from malicious web pages. A request
+ * with an `Origin` header is accepted only from the allowed origins, which prevents cross-site WebSocket hijacking. A
+ * request with an unknown `Host` is refused, which prevents DNS rebinding. All functions are pure.
  */
 import { isIP } from 'node:net';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -17,10 +17,11 @@ export interface AdmissionRules {
    */
   readonly allowedHosts: readonly string[];
   /**
-   * Whether a lower-case host name is allowed although not in `allowedHosts`, such as a name in the node's certificate.
+   * Returns true to allow a host name that is not in `allowedHosts`, such as a name in the node's certificate. `host`
+   * is in lower case.
    */
   readonly isOwnHost?: (host: string) => boolean;
-  /** Whether pages of this origin may read, but neither write nor open a WebSocket. */
+  /** Whether web pages from `origin` get read-only access: they may send GET requests, but cannot open a WebSocket. */
   readonly mayRead?: (origin: string) => boolean;
 }
 
@@ -45,8 +46,8 @@ export function refuseUpgrade(headers: IncomingHttpHeaders, rules: AdmissionRule
 }
 
 /**
- * A request with two `Host` headers is refused, because a proxy and the node could use different ones (RFC 9112,
- * section 3.2).
+ * Refuses a request with several `Host` headers, because a proxy and the node might each use a different header (RFC
+ * 9112, section 3.2).
  */
 export function refuseTwoHosts(rawHeaders: readonly string[]): HttpRefusal | null {
   const hosts = rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
@@ -55,7 +56,7 @@ export function refuseTwoHosts(rawHeaders: readonly string[]): HttpRefusal | nul
 }
 
 function refuseHost(header: string | undefined, rules: AdmissionRules): HttpRefusal | null {
-  // HTTP/1.0 allows a request without `Host`. Health checks of load balancers use that, but browsers never do.
+  // Accept a request without `Host`, which HTTP/1.0 allows. Load balancers' health checks omit it; browsers never do.
   if (header === undefined) return null;
   const host = hostOf(header);
   if (host !== null && (isIP(host) !== 0 || host === 'localhost' || allowsHost(rules, host))) return null;
@@ -74,8 +75,8 @@ function allowsHost(rules: AdmissionRules, host: string): boolean {
 }
 
 /**
- * Returns the host of `a`, `a:1` or `[::1]:1`, without port and brackets and in lower case, or null if the header has
- * another form.
+ * Extracts the host from a `Host` header such as `a`, `a:1` or `[::1]:1`, in lower case and without port or brackets.
+ * Returns null if the header is malformed.
  */
 function hostOf(header: string): string | null {
   const match = /^(?:\[([0-9a-f:.]+)\]|([^\s:/?#@[\]]+))(?::\d{1,5})?$/iu.exec(header);
@@ -100,9 +101,9 @@ function refuseOrigin(
 }
 
 /**
- * Refuses requests that a foreign web page makes for an image, script or frame, which carry no `Origin`. The page could
- * not read the answers, but it could keep the node making snapshots, and learn from errors which keys exist. Following
- * a link is allowed.
+ * Refuses requests that a page of another site makes to embed an image, script or frame. Such requests carry no
+ * `Origin`. The page cannot read the responses, but it could force the node to take snapshots repeatedly, and could
+ * learn from load errors which keys exist. A user may still follow a link to the node.
  */
 function refuseEmbedding(headers: IncomingHttpHeaders): HttpRefusal | null {
   const site = headers['sec-fetch-site'];

@@ -2,7 +2,7 @@ import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
 
-/** Returns the reason why a port could not be opened, with what an operator can do. */
+/** Converts an error from binding a port to a QuorateError, with a hint on what the operator can do. */
 export function bindError(address: Endpoint, cause: Error): QuorateError {
   const where = formatEndpoint(address);
   switch ('code' in cause ? cause.code : undefined) {

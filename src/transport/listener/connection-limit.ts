@@ -1,6 +1,7 @@
 /**
- * Limits the number of connections. A full port still accepts new ones and closes others for them. Otherwise a few
- * hundred idle connections from one address could keep out all others, including health checks.
+ * Limits the number of connections on a port. At the limit, the port still accepts a new connection and evicts an old
+ * one. Otherwise a few hundred idle connections from one address could lock out all other clients, including health
+ * checks.
  */
 import type { Socket } from 'node:net';
 import { networkOf } from '../../wire/names/networks.ts';
@@ -16,13 +17,13 @@ export class ConnectionLimit {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #sureMs: number;
   readonly #arrivals = new Map<Socket, Arrival>();
-  /** The connections from each remote network, oldest first. */
+  /** The connections of each remote network (an IPv4 address or an IPv6 /64 prefix), oldest first. */
   readonly #byNetwork = new Map<string, Set<Socket>>();
 
   /**
-   * `max` is the connection limit. A connection younger than `sureMs` is closed only to admit one from a network with
-   * fewer connections. Otherwise, when hundreds of clients connect at once, each new connection would abort an
-   * unfinished handshake, and none would succeed.
+   * `max` is the connection limit. `sureMs` is a grace period: a younger connection is evicted only for a new
+   * connection from a network that has fewer connections. Without the grace period, hundreds of clients that connect at
+   * once would keep aborting each other's handshakes, and none would succeed.
    */
   constructor(max: number, clock: Pick<Clock, 'now'>, sureMs: number) {
     this.#max = max;
@@ -35,8 +36,9 @@ export class ConnectionLimit {
   }
 
   /**
-   * Counts a new connection. If the limit is exceeded, returns the connection to close: the oldest one of the network
-   * with the most connections, or the new one itself. Returns null while there is room.
+   * Registers a new connection. Returns null if the limit is not exceeded. Otherwise returns the connection that the
+   * caller must close. That is usually the oldest connection of the remote network with the most connections, but may
+   * be the new connection itself.
    */
   take(socket: Socket): Socket | null {
     if (this.#arrivals.has(socket)) return null;

@@ -1,7 +1,7 @@
 /**
- * Detects HTTP/2 without negotiation (RFC 9113, section 3.4), as gRPC clients use it. Node's HTTP/1.1 server reports a
- * parse error at the client's preface. The connection is then detached from the server and read again as HTTP/2, so
- * HTTP/1.1 connections pay nothing for the detection.
+ * Detects clients that start with HTTP/2 without negotiating it (RFC 9113, section 3.4), as gRPC clients do. Node's
+ * HTTP/1.1 server reports a parse error when it reads the HTTP/2 preface. The connection is then detached from that
+ * server and read again as HTTP/2. This way, the detection adds no cost to HTTP/1.1 connections.
  */
 import type { Socket } from 'node:net';
 
@@ -11,7 +11,8 @@ const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const HTTP_EVENTS = ['data', 'end', 'drain', 'timeout', 'error', 'resume', 'pause'] as const;
 
 /**
- * If the HTTP/1.1 parser failed on an HTTP/2 preface, returns the bytes received from the preface on. Otherwise null.
+ * If `error` means that the HTTP/1.1 parser met an HTTP/2 preface, returns the received bytes, starting with the
+ * preface. Returns null for any other error.
  */
 export function sentAsHttp2(error: Error): Buffer | null {
   if (!('code' in error) || error.code !== 'HPE_PAUSED_H2_UPGRADE') return null;
@@ -22,8 +23,8 @@ export function sentAsHttp2(error: Error): Buffer | null {
 }
 
 /**
- * Takes the connection away from the HTTP server. The server then frees its parser as for a closed connection. The
- * bytes in `sent` are pushed back onto the socket, to be read again.
+ * Detaches the connection from Node's HTTP server, which frees its parser as if the connection had closed. Pushes the
+ * bytes in `sent` back onto the socket, so that they can be read again.
  */
 export function detach(socket: Socket, sent: Buffer): void {
   // Adding a `data` listener makes Node's HTTP parser stop reading directly from the socket.
@@ -40,8 +41,8 @@ export function detach(socket: Socket, sent: Buffer): void {
 }
 
 /**
- * Chooses HTTP/2 over TLS only for clients that offer nothing else, which are those of gRPC. Browsers and curl offer
- * both, and WebSocket needs HTTP/1.1.
+ * Selects the protocol during the TLS handshake (ALPN). Prefers HTTP/1.1, because WebSocket needs it. So HTTP/2 is
+ * selected only for clients that do not offer HTTP/1.1, such as gRPC clients.
  */
 export function chooseProtocol({ protocols }: { readonly protocols: readonly string[] }): string | undefined {
   if (protocols.includes('http/1.1')) return 'http/1.1';

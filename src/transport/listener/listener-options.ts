@@ -1,4 +1,4 @@
-/** The options and counters of a port. */
+/** The options, limits and statistics of a `Listener`, which serves one TCP port. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { SecureVersion } from 'node:tls';
@@ -12,41 +12,43 @@ export interface ListenerOptions extends AdmissionRules {
   /** 0 selects any free port. */
   readonly port: number;
   readonly frameBytesMax: number;
-  /** The limit for WebSocket connections. Further ones get 503. */
+  /** The maximum number of WebSocket connections. Further upgrade requests get HTTP status 503. */
   readonly connectionsMax: number;
   /**
    * Called with each new WebSocket, before any frame is read. The listener itself handles socket errors and the timeout
    * for the first frame.
    */
   readonly onConnection: (socket: FrameSocket, request: IncomingMessage) => void;
-  /** Handles HTTP requests. Without it every request gets 426. */
+  /** Handles plain HTTP requests. If it is absent, they are refused with status 426 (Upgrade Required). */
   readonly onRequest?: (request: IncomingMessage, response: ServerResponse) => void;
   /**
-   * Takes over a connection that speaks HTTP/2, and closes it. Without this function such connections get 400.
+   * Takes ownership of a connection that speaks HTTP/2, and must eventually close it. If this handler is absent, such
+   * connections are refused with status 400.
    */
   readonly onHttp2?: (socket: Socket, calls: CallRules) => void;
   /** The port's TLS keys and minimum version. If absent, the port is not encrypted. */
   readonly tls?: PortTls;
   /**
-   * A further check, such as of credentials, for requests that have passed `AdmissionRules`. Returns null to accept.
+   * An additional check, such as authentication, for requests that have passed `AdmissionRules`. Returns the refusal,
+   * or null to accept the request.
    */
   readonly refuse?: (request: AnyRequest, wants: 'answer' | 'webSocket') => HttpRefusal | null;
   readonly limits?: Partial<ListenerLimits>;
   readonly clock?: Clock;
 }
 
-/** The rules for the requests of an HTTP/2 connection. */
+/** The access checks that the HTTP/2 handler must apply to the requests on its connection. */
 export interface CallRules {
-  /** Must be called for each request. Returns why it is refused, or null if it is accepted. */
+  /** Returns why the request is refused, or null if it is accepted. Must be called for each request. */
   readonly refusalOf: (request: AnyRequest) => HttpRefusal | null;
   /**
-   * Registers a request that may outlive its credentials. `end` is called if they stop being accepted. Returns a
-   * function to call when the request ends normally.
+   * Registers a long-running request. If the request's credentials stop being accepted, `end` is called to abort it.
+   * Returns a function that unregisters the request; call it when the request completes.
    */
   readonly follow: (request: AnyRequest, end: () => void) => () => void;
 }
 
-/** What is known of a request over HTTP/1.1 or HTTP/2. */
+/** The fields that HTTP/1.1 and HTTP/2 requests have in common. */
 export type AnyRequest = Pick<IncomingMessage, 'headers' | 'socket' | 'url' | 'method'>;
 
 export interface PortTls {
@@ -56,15 +58,15 @@ export interface PortTls {
 
 export interface ListenerLimits {
   /**
-   * The limit for connections that have sent neither a request nor a first frame. Beyond it, one of them is closed
-   * (connection-limit.ts).
+   * The maximum number of connections that have not yet sent a request or a WebSocket frame. Beyond the limit, one of
+   * these connections is closed (connection-limit.ts).
    */
   readonly silentMax: number;
   /** How long the headers of a request may take to arrive. The TLS handshake has the same timeout. */
   readonly headersTimeoutMs: number;
   /** How long a whole request may take to arrive, even if its bytes keep coming. */
   readonly requestTimeoutMs: number;
-  /** How long a request's body may make no progress. */
+  /** The longest allowed pause while the body of a request is being received. */
   readonly bodyTimeoutMs: number;
   /** A client that reads nothing of its response for this long is disconnected. */
   readonly answerTimeoutMs: number;
@@ -77,8 +79,8 @@ export const LISTENER_LIMITS: ListenerLimits = {
   headersTimeoutMs: 5_000,
   requestTimeoutMs: 300_000,
   bodyTimeoutMs: 5_000,
-  // This timeout is long because the kernel buffers several megabytes, so a client that reads 50 KB a second may show
-  // no progress for minutes.
+  // The timeout for a client that stops reading is long on purpose. The kernel buffers several megabytes, so a client
+  // that reads 50 KB per second may appear to make no progress for minutes.
   answerTimeoutMs: 300_000,
   firstFrameTimeoutMs: 5_000,
   headerBytesMax: 16 * 1024,
@@ -93,7 +95,7 @@ export interface ListenerStats {
   readonly refused: number;
   /** Requests that were not HTTP, too slow or too large. */
   readonly invalidRequests: number;
-  /** Frames that violate the WebSocket protocol or its limits. Each closed its connection. */
+  /** The number of frames that violated the WebSocket protocol or its limits. Such a frame closes its connection. */
   readonly invalidFrames: number;
   readonly firstFrameTimeouts: number;
 }

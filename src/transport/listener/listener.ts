@@ -1,6 +1,6 @@
 /**
- * A port of a node for HTTP requests and WebSocket connections. There is one for clients and one for nodes. The port
- * limits the memory and file descriptors that unknown clients can use.
+ * Serves HTTP requests and WebSocket connections on one TCP port. Each node has two listeners: one for clients and one
+ * for other nodes. A listener limits the memory and file descriptors that unauthenticated clients can use.
  */
 import { createServer, STATUS_CODES } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
@@ -30,8 +30,8 @@ import { tellUnfinished } from './partial-messages.ts';
 
 const CLOSE_BOUND_MS = 1_000;
 /**
- * How long a new connection is protected from being closed to make room for another (connection-limit.ts). It is enough for a TLS
- * handshake while about a hundred others are in progress.
+ * The grace period during which a new connection is protected from eviction on a full port (connection-limit.ts). It is
+ * long enough for a TLS handshake while about a hundred other handshakes are in progress.
  */
 const SURE_MS = 1_000;
 /** Opens a port. Rejects with ADDRESS_IN_USE, or with CONFIG_INVALID if this process cannot listen on the address. */
@@ -52,9 +52,9 @@ export class Listener {
   readonly #silent: ConnectionLimit;
   /** The HTTP connections that have sent a request, least recently used first. */
   readonly #http: ConnectionLimit;
-  /** Connections with a request whose response is not fully sent. */
+  /** Maps each connection to the response that is still being sent on it, if any. */
   readonly #answering = new WeakMap<Duplex, ServerResponse>();
-  /** Responses whose end the next request of their connection waits for. */
+  /** The unfinished responses for which a later request on the same connection is already waiting. */
   readonly #awaited = new WeakSet<ServerResponse>();
   readonly #calls: OpenCalls;
   #address: Endpoint | null = null;
@@ -86,12 +86,13 @@ export class Listener {
     const options = {
       maxHeaderSize: headerBytesMax,
       headersTimeout: headersTimeoutMs,
-      // Limits the time for receiving a whole request. `#awaitBody` ends a request sooner if its body stalls.
+      // Limits the time for receiving a whole request. `#awaitBody` aborts a request sooner if its body stalls.
       requestTimeout: requestTimeoutMs,
       // How often Node.js looks for requests that are too slow. The default is 30 s.
       connectionsCheckingInterval: Math.ceil(headersTimeoutMs / 5),
       noDelay: true,
-      // Versions of Node.js without this option emit `upgrade` for every protocol (other-upgrade.ts).
+      // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for every
+      // protocol; other-upgrade.ts handles those requests.
       shouldUpgradeCallback: isForWebSocket,
     };
     const server =
@@ -116,7 +117,8 @@ export class Listener {
           );
     server.timeout = this.#limits.answerTimeoutMs;
     server.on('connection', (socket: Socket) => {
-      // Count only new connections: other-upgrade.ts emits this event again for a connection that offered an upgrade.
+      // Count each connection only once. other-upgrade.ts emits this event a second time for some connections, but by
+      // then they have received data.
       if (socket.bytesRead === 0) this.#arrived(socket);
     });
     server.on('request', (request, response) => this.#request(request, response));
@@ -134,14 +136,14 @@ export class Listener {
     const bound = this.#server.address();
     if (bound === null || typeof bound === 'string') throw new Error('a bound TCP port has an address');
     this.#address = { host: bound.address, port: bound.port };
-    // From now on errors come from accept(2), for example because there are no file descriptors left. Only that one
-    // connection is lost.
+    // Once the port is open, server errors come from accept(2), for example when file descriptors run out. Such an
+    // error affects only one incoming connection, so count it and keep listening.
     this.#server.removeAllListeners('error').on('error', () => {
       this.#refused += 1;
     });
   }
 
-  /** Switches to new TLS keys for new connections, and closes open ones whose credentials are no longer accepted. */
+  /** Uses `keys` for new TLS connections, and closes the open connections whose credentials are no longer accepted. */
   renew(keys: Keys): void {
     const { tls } = this.#options;
     if (tls !== undefined && 'setSecureContext' in this.#server) {
@@ -155,7 +157,7 @@ export class Listener {
     this.#calls.judgeAgain();
   }
 
-  /** The address with the actual port. Available once the port is open, and still after it was closed. */
+  /** The bound address, including the actual port number. Throws before `open`; remains available after `close`. */
   get address(): Endpoint {
     if (this.#address === null) throw new Error('the listener is not open');
     return this.#address;
@@ -172,7 +174,10 @@ export class Listener {
     };
   }
 
-  /** Accepts no more connections, closes all of them with a close frame, and ends those that remain after `boundMs`. */
+  /**
+   * Stops accepting connections and sends a close frame on every WebSocket. Destroys the connections that are still
+   * open after `boundMs`.
+   */
   close(boundMs: number = CLOSE_BOUND_MS): Promise<void> {
     this.#closing ??= this.#close(boundMs);
     return this.#closing;
@@ -209,7 +214,8 @@ export class Listener {
 
   #request(request: IncomingMessage, response: ServerResponse): void {
     const before = this.#answering.get(request.socket);
-    // Over TLS, a client may have a response and send its next request before Node.js reports that response as sent.
+    // Wait until Node.js reports the previous response as sent. Over TLS, a client can receive that response and send
+    // its next request before the report, and this request must not be mistaken for a pipelined one.
     if (before?.writableEnded === true && !this.#awaited.has(before)) {
       this.#awaited.add(before);
       return whenAnswered(request.socket, before, () => this.#request(request, response));
@@ -239,7 +245,7 @@ export class Listener {
     this.#options.onRequest?.(request, response);
   }
 
-  /** Ends a request whose body makes no progress. `requestTimeoutMs` limits the whole request. */
+  /** Aborts the request with status 408 if no part of its body arrives for `bodyTimeoutMs`. */
   #awaitBody(request: IncomingMessage, response: ServerResponse): void {
     const { answerTimeoutMs, bodyTimeoutMs } = this.#limits;
     const { socket } = request;
@@ -251,7 +257,7 @@ export class Listener {
       const message = `no part of the request's body has arrived for ${bodyTimeoutMs} ms`;
       sendRefusal(response, { status: 408, code: 'TIMEOUT', message });
     };
-    // Node.js calls this when nothing was received or sent for this long.
+    // Node.js emits `timeout` on the response when the socket has been idle for `bodyTimeoutMs`.
     socket.setTimeout(bodyTimeoutMs);
     response.once('timeout', stopped);
     request.once('end', () => {
@@ -267,8 +273,8 @@ export class Listener {
   }
 
   /**
-   * Pipelined requests are refused. Their responses are created at once but sent one after another, so a client that
-   * reads none could make hundreds of them wait in memory.
+   * Refuses a pipelined request, that is, one sent before the previous response was complete. Responses are created
+   * immediately but sent in order, so a client that never reads could otherwise pile up hundreds of them in memory.
    */
   #pipelined({ socket }: IncomingMessage): HttpRefusal | null {
     if (!this.#answering.has(socket)) return null;
@@ -292,8 +298,8 @@ export class Listener {
       return;
     }
     this.#refused += 1;
-    // Accept a browser's WebSocket and close it with the reason: a page can read a close reason, but not the HTTP
-    // status of a refused upgrade.
+    // If a browser fails authentication, accept its WebSocket and then close it with the reason. A web page can read a
+    // close reason, but not the HTTP status of a refused upgrade.
     if (refusal.status === 401 && request.headers.origin !== undefined) {
       return this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
         this.#webSockets.turnOut(webSocket, refusal),

@@ -1,6 +1,6 @@
 /**
- * Tracks the open calls on HTTP/2 connections. Each call may carry its own credentials, so each is rechecked
- * separately.
+ * Tracks the requests in progress on HTTP/2 connections, so that their credentials can be rechecked. Requests on the
+ * same connection may have different credentials, so each request is checked separately.
  */
 import type { HttpRefusal } from './admission.ts';
 import type { Clock } from '../sockets/clock.ts';
@@ -18,15 +18,15 @@ export class OpenCalls {
   }
 
   /**
-   * Registers a call. `end` is called if its credentials stop being accepted. Returns a function to call when the call
-   * ends normally.
+   * Registers a request. If its credentials stop being accepted, `end` is called to abort it. Returns a function that
+   * unregisters the request; call it when the request completes.
    */
   add(request: AnyRequest, end: () => void): () => void {
     this.#calls.set(request, end);
     return () => void this.#calls.delete(request);
   }
 
-  /** Rechecks the credentials of all open calls, and ends the calls that are no longer accepted. */
+  /** Rechecks the credentials of all requests in progress, and aborts the requests that are no longer authorized. */
   judgeAgain(): void {
     inTurns(this.#clock, [...this.#calls], ([request, end]) => {
       if (this.#refusalOf(request) !== null && this.#calls.delete(request)) end();

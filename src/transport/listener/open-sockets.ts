@@ -15,7 +15,10 @@ export class OpenSockets {
   readonly #clock: Clock;
   readonly #limits: ListenerLimits;
   readonly #refuse: ListenerOptions['refuse'];
-  /** Each open WebSocket with its upgrade request, kept for rechecking credentials; null if the port checks none. */
+  /**
+   * Maps each open WebSocket to its upgrade request, which is kept so that the credentials can be rechecked. The value
+   * is null if the port does not check credentials.
+   */
   readonly #sockets = new Map<WebSocket, IncomingMessage | null>();
   #invalidFrames = 0;
   #firstFrameTimeouts = 0;
@@ -37,8 +40,8 @@ export class OpenSockets {
   /** Tracks a new WebSocket and starts its timeouts. `heard` is called when its first message arrives. */
   add(webSocket: WebSocket, request: IncomingMessage, heard: () => void): void {
     this.#sockets.set(webSocket, this.#refuse === undefined ? null : request);
-    // Disconnect a client that has stopped reading. This uses the socket's idle timeout, because only Node.js knows
-    // whether part of a frame was sent.
+    // Disconnect a client that has stopped reading. Use the TCP socket's idle timeout, because it detects progress
+    // within a frame, which the WebSocket API does not show.
     request.socket.setTimeout(this.#limits.answerTimeoutMs, () => {
       if (webSocket.bufferedAmount > 0) webSocket.terminate();
     });
@@ -55,7 +58,8 @@ export class OpenSockets {
       cancel();
       this.#sockets.delete(webSocket);
     });
-    // ws itself closes a connection that violates the protocol (1002, 1008, 1009). Without a listener it would throw.
+    // On a protocol violation `ws` itself closes the connection (codes 1002, 1008, 1009), so this listener only counts
+    // the violation. Without a listener, the `error` event would throw.
     webSocket.on('error', (error) => {
       if ('code' in error && String(error.code).startsWith('WS_ERR_')) this.#invalidFrames += 1;
     });

@@ -1,8 +1,8 @@
 /**
- * Handles requests that offer to switch to another protocol than WebSocket, as Java's HTTP client and `curl --http2` do
- * with their first request. A server that does not support it answers as if nothing had been offered (RFC 9110, section
- * 7.8). Node.js has already detached such a connection. So the request is written back to it without the offer, and the
- * server reads it again.
+ * Handles requests that offer an upgrade to a protocol other than WebSocket, as the first request of Java's HTTP client
+ * and of `curl --http2` does. A server may ignore such an offer and respond normally (RFC 9110, section 7.8). But
+ * Node.js has already detached the connection from its HTTP server. So this module pushes the request back onto the
+ * socket without the upgrade headers, and lets the HTTP server read it again.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -15,12 +15,12 @@ export function isForWebSocket({ headers }: IncomingMessage): boolean {
 }
 
 /**
- * Calls `goOn` once the previous response on this connection, `before`, has been sent. If the connection were handed
- * back earlier, the HTTP server would lose track of that response and wait forever.
+ * Calls `goOn` once `before`, the previous response on this connection, has been sent. Returning the connection to the
+ * HTTP server any earlier would make the server lose track of that response and wait forever.
  */
 export function whenAnswered(socket: Duplex, before: ServerResponse | undefined, goOn: () => void): void {
   if (before === undefined) return goOn();
-  // The HTTP server has detached the socket, so nothing else handles its errors during the wait.
+  // Handle socket errors while waiting, because the HTTP server may have removed its own error listener.
   const failed = (): void => void socket.destroy();
   socket.on('error', failed);
   before.once('close', () => {

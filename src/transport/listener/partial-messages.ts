@@ -1,22 +1,22 @@
 /**
- * Determines how much of an incomplete WebSocket message has arrived. `ws` keeps it in memory and reports nothing
- * before the last byte. So this counts the bytes of the connection, minus those of complete messages.
+ * Measures the memory that an incomplete WebSocket message occupies. The `ws` library buffers such a message and emits
+ * no event until its last byte arrives. So this module counts all bytes received on the connection, and subtracts the
+ * bytes of complete messages.
  */
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 
-/**
- * The estimated memory overhead of each received buffer. It is counted because a client may send each byte separately.
- */
+/** The estimated memory overhead of each received buffer. It matters when a client sends each byte separately. */
 const PIECE_BYTES = 512;
 /**
- * Fewer bytes than this that are left over after a complete message are not counted. They may be the headers of that
- * message's fragments, of which there are at most 16 (socket-options.ts).
+ * If fewer bytes than this remain after a complete message was subtracted, they are ignored. They may just be the frame
+ * headers of that message, which can have up to 16 fragments (socket-options.ts).
  */
 const REST_BYTES = 256;
 
 /**
- * Emits `unfinished` on the WebSocket after each piece of an incomplete message, and once with 0 when it is complete.
+ * Makes the WebSocket emit `unfinished`, with the buffered size in bytes, whenever more of an incomplete message
+ * arrives. When the message is complete, the event is emitted once more with 0.
  */
 export function tellUnfinished(webSocket: WebSocket, connection: Duplex): void {
   let bytes = 0;
@@ -40,7 +40,9 @@ export function tellUnfinished(webSocket: WebSocket, connection: Duplex): void {
   });
 }
 
-/** The length of a frame header with a mask, which all clients use (RFC 6455 §5.2). */
+/**
+ * Returns the header size of a masked WebSocket frame with this payload length. Clients always mask (RFC 6455 §5.2).
+ */
 function headBytes(length: number): number {
   if (length < 126) return 6;
   return length < 65_536 ? 8 : 14;

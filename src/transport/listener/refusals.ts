@@ -1,4 +1,4 @@
-/** Answers requests that are refused. */
+/** Builds and sends the error responses for refused requests. */
 import type { ServerResponse } from 'node:http';
 import type { HttpRefusal } from './admission.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
@@ -27,7 +27,7 @@ export function rawRefusal(refusal: HttpRefusal): string {
   return `${head.join('\r\n')}\r\n\r\n${body}`;
 }
 
-/** Closes an open WebSocket with the reason. */
+/** Closes an open WebSocket with the close code "Unauthorized", and sends the refusal as the close reason. */
 export function turnOut(socket: FrameSocket, { code, message }: HttpRefusal): void {
   socket.on('error', () => {});
   closeWith(socket, CLOSE_UNAUTHORIZED, `${code}: ${message}`);

@@ -1,6 +1,6 @@
 /**
- * An HTTP server with TLS. Node.js reports a connection twice, when it is opened and when TLS is established, without
- * saying that both are the same. They are matched by their remote address and port.
+ * An HTTP server with TLS. Node.js emits two events for each connection, with different socket objects: one when TCP
+ * connects and one when TLS is established. This module matches the two sockets by their remote address and port.
  */
 import { createServer } from 'node:https';
 import type { Server, ServerOptions } from 'node:https';
@@ -17,7 +17,7 @@ interface Handshake {
 export interface SecureServerEvents {
   /** Called after the TLS handshake. `before` is the underlying TCP socket from the server's `connection` event. */
   secured(socket: TLSSocket, before: Socket): void;
-  /** The client has chosen HTTP/2 (ALPN). Called after `secured`. */
+  /** Called after `secured` if the client has negotiated HTTP/2 (ALPN). */
   http2(socket: TLSSocket): void;
   /** Called when a TLS handshake has failed. The connection is closed or about to be. */
   failed(error: Error): void;
@@ -73,7 +73,9 @@ function originOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }
 
-/** A client without TLS gets this answer (RFC 2817, section 4.2) instead of a closed connection without a reason. */
+/**
+ * The plain-text response for a client that sends HTTP without TLS. It explains the failure (RFC 2817, section 4.2).
+ */
 const SPEAK_TLS = rawRefusal({
   status: 426,
   code: 'PROTOCOL_MISMATCH',

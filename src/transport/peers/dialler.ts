@@ -1,10 +1,11 @@
 /**
- * Connects to one node, and tries again until the connection is accepted. If the node has several addresses, they are
- * tried in turn. TCP, TLS and WebSocket need a round trip each, whose duration is unknown. So an attempt without
- * progress is not abandoned. Another one begins in parallel, and the first that succeeds is used.
+ * Connects to one node, and retries until a connection is accepted. If the node has several addresses, the attempts
+ * rotate through them. An attempt that makes no progress is not aborted, because the round-trip time is unknown and the
+ * attempt may just be slow. Instead another attempt starts in parallel, and the first to succeed is used. This handles
+ * both causes of a slow attempt:
  *
- *   a SYN packet was lost      the new attempt sends another one at once; TCP would wait for a second
- *   a round trip of 500 ms     the second attempt has begun when the first succeeds
+ *   a lost SYN packet   the new attempt sends another SYN at once, while TCP would wait a second to retransmit
+ *   a long round trip   the first attempt keeps running and succeeds, and the later attempts are aborted
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { tlsFailure } from '../../wire/tls-failures.ts';
@@ -27,13 +28,13 @@ export interface DiallerHandlers {
    * Called when the WebSocket is open. `roundTripMs` is how long the last handshake step took, about one round trip.
    */
   onOpen(socket: DialledSocket, roundTripMs: number): void;
-  /** Called when something answers at the address, but not as the expected node's peer port would. */
+  /** Called when the server at `address` responds, but is not the expected node's peer port. */
   onForeign(address: Endpoint, reason: string): void;
 }
 
 type State =
   | { readonly name: 'stopped' }
-  /** Not connected yet. `cancel` stops the timer that leads to the next attempt. */
+  /** Not connected yet. `cancel` cancels the timer that starts the next attempt. */
   | { readonly name: 'trying'; readonly cancel: Cancel }
   /** The open socket was passed to `onOpen`. No further attempt is made until `redial` is called. */
   | { readonly name: 'connected'; readonly address: Endpoint };
@@ -63,7 +64,7 @@ export class Dialler {
     return this.#state.name === 'connected' ? this.#state.address : null;
   }
 
-  /** Replaces the node's addresses, from the next connection attempt on. */
+  /** Replaces the node's addresses. The new addresses are used from the next connection attempt on. */
   set addresses(addresses: readonly Endpoint[]) {
     this.#addresses = addresses;
   }
@@ -102,7 +103,8 @@ export class Dialler {
       stepSince = clock.now();
       if (this.#underWay.has(socket)) this.#awaitHeadway();
     });
-    // A 5xx status comes from a node that is full or stopping, so only other statuses are reported as a foreign server.
+    // A plain HTTP response suggests that the wrong server is at this address. A 5xx status does not, because a node
+    // returns it when it is full or stopping.
     socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) =>
       this.#failed(socket, address, statusCode < 500 ? `HTTP status ${statusCode}, ${statusMessage}` : null),
     );
@@ -141,8 +143,7 @@ export class Dialler {
     const { backoffMinMs, backoffMaxMs } = this.#options.tuning;
     const pauseMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#failures);
     this.#failures = Math.min(this.#failures + 1, 16);
-    // Up to half of the pause is random, so that nodes that lost each other at the same time do not try again at the
-    // same time.
+    // Randomize the backoff by up to half, so that nodes that were disconnected together do not all retry together.
     this.#after(pauseMs * (0.5 + this.#options.random() / 2), () => this.#dial());
   }
 
@@ -157,9 +158,9 @@ export class Dialler {
 }
 
 /**
- * Returns the error's message if it shows that the wrong server answered: a TLS failure, or an error of ws (no code) or
- * of the HTTP parser (HPE_…). Returns null for system errors such as ECONNREFUSED, which only mean that the network or
- * the node is down.
+ * Returns the error's message if the error suggests that the wrong kind of server answered. That is true of TLS
+ * failures, errors of the `ws` library (which have no code) and HTTP parser errors (HPE_…). Returns null for system
+ * errors such as ECONNREFUSED, which only mean that the network or the node is down.
  */
 function foreignness(error: Error): string | null {
   const failure = tlsFailure(error);

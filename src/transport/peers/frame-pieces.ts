@@ -1,24 +1,24 @@
 /**
- * Divides a large frame into pieces, each a frame of its own, so that the receiver sees that data arrives.
- *
- *   at 10 Mbit/s      heartbeats come every 50 ms; 300 ms of silence start an election, 500 ms end the connection
- *   a frame of 1 MiB  takes 840 ms, and nothing else arrives until it is complete
- *   a piece           takes 13 ms
+ * Splits a large frame into pieces, and sends each piece as a separate WebSocket frame. Without this, the receiver
+ * would see nothing until the whole frame had arrived, and would assume that the sender had failed. For example, at
+ * 10 Mbit/s a frame of 1 MiB takes 840 ms, while 300 ms of silence start an election and 500 ms close the connection. A
+ * piece takes only 13 ms.
  */
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
 export type Piece = Extract<PeerMessage, { type: 'piece' }>;
 
 /**
- * Frames above this size are split into pieces. It is slightly larger than a piece with its header, so pieces are not
- * split again. Splitting 64 KiB costs both sides 30 µs of processor time. Unsplit, 64 KiB take 524 ms at 1 Mbit/s,
- * which is long enough for followers to start an election.
+ * Frames above this size are split into pieces. The limit is slightly larger than a piece with its header, so pieces
+ * are not split again. The limit is low because splitting is cheap (30 µs of CPU time for 64 KiB), while an unsplit
+ * frame of 64 KiB takes 524 ms at 1 Mbit/s, long enough for followers to start an election.
  */
 export const WHOLE_FRAME_BYTES_MAX = 18 * 1024;
 const PIECE_BYTES = 16 * 1024;
 /**
- * The smallest piece that is accepted, except for the last. Each piece needs about 100 bytes of extra memory, so a
- * frame sent in one-byte pieces took 410 MB. All versions of Quorate send pieces of `PIECE_BYTES`.
+ * The minimum size of a received piece, except for the last piece of a frame. Each piece costs about 100 bytes of
+ * overhead, so without this limit a frame sent in one-byte pieces used 410 MB of memory. Real nodes never reach the
+ * limit: all versions send pieces of `PIECE_BYTES`.
  */
 const PIECE_BYTES_MIN = 1024;
 
@@ -43,7 +43,8 @@ export class PartialFrame {
   }
 
   /**
-   * Returns the frame when it is complete. 'crumbled' means that a piece is empty, or too small without being the last.
+   * Adds a piece, and returns the frame if it is now complete. Returns 'crumbled' for an invalid piece: one that is
+   * empty, or one that is not the last and is below `PIECE_BYTES_MIN`.
    */
   add({ bytes, isLast }: Piece): Uint8Array | 'incomplete' | 'too large' | 'crumbled' {
     if (bytes.length < (isLast ? 1 : PIECE_BYTES_MIN)) return 'crumbled';
@@ -59,7 +60,7 @@ export class PartialFrame {
     return frame;
   }
 
-  /** Returns whether more of the frame has arrived since the last call and it is still incomplete. */
+  /** Returns true if a piece has arrived since the last call and the frame is still incomplete. */
   takeGrowth(): boolean {
     const hasGrown = this.#hasGrown;
     this.#hasGrown = false;

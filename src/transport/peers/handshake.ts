@@ -1,28 +1,28 @@
 /**
- * Decides whether two nodes may communicate. Each side checks the other's hello against what it knows itself, and the
- * connection is used when both have accepted. Pure functions. The first matching row decides:
+ * Decides whether two nodes may communicate. Each node checks the hello message of the other node, and the connection
+ * is used once both have accepted. All functions are pure. The first matching row decides:
  *
- *   | the other's hello                                        | decision            |
- *   |----------------------------------------------------------|---------------------|
- *   | no feature level that both support                       | PROTOCOL_MISMATCH   |
- *   | another cluster name                                     | WRONG_CLUSTER       |
- *   | a cluster id that differs from ours                      | WRONG_CLUSTER       |
- *   | a node id that is not the one in its certificate         | WRONG_NODE          |
- *   | our own node id: ourselves, or a copy of this node       | WRONG_NODE          |
- *   | expects a different node                                 | WRONG_NODE          |
- *   | is not the node that we connected to                     | WRONG_NODE          |
- *   | we have no cluster, and it is not in our list of peers   | WRONG_NODE          |
- *   | connected to us, although the smaller id must connect    | PROTOCOL_MISMATCH   |
- *   | its data directory is not a member of our cluster: it    |                     |
- *   |   must ask to join (place-seeker.ts)                     | INCARNATION_FENCED  |
- *   | it does not support the feature level of our cluster     | PROTOCOL_MISMATCH   |
- *   | neither has a cluster, and the lists of voters differ    | WRONG_CLUSTER       |
- *   | a different value for a setting that must be equal       | CONFIG_INVALID      |
- *   | any other setting differs                                | accept, and warn    |
- *   | a known incarnation without a cluster id: it missed the  |                     |
- *   |   genesis record and gets it again (server/cluster/bootstrap.ts) | accept              |
- *   | a cluster id, and we have none: it checks us against its |                     |
- *   |   record, and refuses us if we are not in it             | accept              |
+ *   | condition                                                             | decision           |
+ *   |-----------------------------------------------------------------------|--------------------|
+ *   | the nodes support no common feature level (protocol version)          | PROTOCOL_MISMATCH  |
+ *   | the cluster names differ, or both have a cluster id and these differ  | WRONG_CLUSTER      |
+ *   | the peer's node id differs from the id in its certificate             | WRONG_NODE         |
+ *   | the peer has our own node id                                          | WRONG_NODE         |
+ *   | the peer meant to reach a different node                              | WRONG_NODE         |
+ *   | we meant to reach a different node                                    | WRONG_NODE         |
+ *   | we have no cluster yet, and the peer is not in our list of peers      | WRONG_NODE         |
+ *   | the peer connected to us, although the smaller node id must connect   | PROTOCOL_MISMATCH  |
+ *   | the peer, with its current data directory, is not a cluster member    | INCARNATION_FENCED |
+ *   | the peer does not support our cluster's feature level                 | PROTOCOL_MISMATCH  |
+ *   | neither node has a cluster yet, and their lists of voters differ      | WRONG_CLUSTER      |
+ *   | a setting differs that must be equal                                  | CONFIG_INVALID     |
+ *   | any other setting differs                                             | accept, and warn   |
+ *   | the peer is a member but has no cluster id yet                        | accept             |
+ *   | the peer has a cluster id, and we have none                           | accept             |
+ *
+ * A peer that gets INCARNATION_FENCED must ask to join (place-seeker.ts). A member without a cluster id has missed the
+ * cluster's founding record, and is sent the record again (server/cluster/bootstrap.ts). In the last row, the peer
+ * refuses us if we are not a member of its cluster.
  *
  * The feature level is checked first, because it defines the meaning of all other fields of the hello.
  */
@@ -30,7 +30,7 @@ import type { ErrorCode } from '../../wire/errors.ts';
 import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
 import { FIRST_LEVEL, negotiate, versionFor, versionOf, type VersionRange } from '../../wire/versions.ts';
 
-/** What a node sends about itself to every other node. */
+/** The fields of the hello message that describe the sending node and are the same for every peer. */
 export type PeerIdentity = Omit<PeerHello, 'type' | 'expects' | 'clusterId'>;
 
 export interface OwnSide {
@@ -40,20 +40,23 @@ export interface OwnSide {
   /** @default the members in the genesis record */
   readonly members?: Members | null;
   /**
-   * The feature level of our cluster.
+   * The feature level (version of the wire and storage formats) that our cluster uses.
    * @default FIRST_LEVEL
    */
   readonly level?: number;
   /** The node that we connected to; null if the other node connected to us. */
   readonly dialled: string | null;
   /**
-   * The node id in the peer's certificate. null without TLS, and for outgoing connections, whose certificate was
-   * checked while connecting (secure-dials.ts).
+   * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections, because
+   * their certificate was already checked while connecting (secure-dials.ts).
    */
   readonly certified?: string | null;
 }
 
-/** The incarnations of each member, by node name. A name has two while a new data directory replaces an old one. */
+/**
+ * Maps each member's node name to its incarnations (the ids of its data directories). A name has two incarnations while
+ * a node with a new data directory replaces the old member of that name.
+ */
 export type Members = ReadonlyMap<string, readonly string[]>;
 
 export type Verdict = Accepted | Refused;
@@ -67,18 +70,18 @@ interface Accepted {
 export interface Refused {
   readonly accept: false;
   readonly code: ErrorCode;
-  /** What is wrong and what to do about it. Both nodes log this text, so it refers to each by name. */
+  /** What is wrong and how to fix it. Both nodes log this text, so it names the nodes instead of saying "this node". */
   readonly message: string;
 }
 
 /**
- * Settings that must be equal for a working connection. A node ends a connection after a number of its own heartbeats
- * without a message, so a node with slower heartbeats would be disconnected again and again. And a node that accepts
- * larger requests would send frames that others refuse.
+ * The settings that must be equal on both nodes of a connection. Each node measures its idle timeout in its own
+ * heartbeat intervals, so it would keep disconnecting a peer with a longer `heartbeatMs`. A node with a larger
+ * `requestBytesMax` would send frames that its peers refuse.
  */
 export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'requestBytesMax'];
 
-/** Whether node `from` opens the connection to node `to`. Each pair has one connection, opened by the smaller id. */
+/** Whether node `from` dials node `to`. Two nodes share one connection, which the node with the smaller id opens. */
 export function dials(from: string, to: string): boolean {
   return from < to;
 }
@@ -89,8 +92,8 @@ export function ownHello(side: Pick<OwnSide, 'self' | 'genesis'>, expects: strin
 }
 
 /**
- * Returns the founding voters, or the configured voters before the cluster is founded. The hello carries this list
- * because, unlike the current members and their addresses, it never changes.
+ * Returns the voters with which the cluster was founded, or the configured voters if it is not founded yet. The hello
+ * message carries this list instead of the current members, because this list never changes.
  */
 function founders({ self, genesis }: Pick<OwnSide, 'self' | 'genesis'>): readonly string[] {
   return genesis?.voters.map(({ id }) => id) ?? self.voters;
@@ -238,7 +241,7 @@ function otherIncarnation(own: OwnSide, other: PeerHello): Refused | null {
 function unequalSettings(self: PeerIdentity, other: PeerHello): Refused | null {
   const unequal = SETTINGS_MUST_BE_EQUAL.filter((name) => {
     const [own, theirs] = [self.settings[name], other.settings[name]];
-    // If the other version does not know a setting, the setting is not compared.
+    // Skip a setting that one of the nodes does not report, because that node's version does not have it.
     return own !== undefined && theirs !== undefined && own !== theirs;
   });
   if (unequal.length === 0) return null;

@@ -1,20 +1,20 @@
-/** What a connection needs from the object that manages all of them, and the reasons for its end. */
+/** The interface between one peer connection and `PeerLinks`, which manages all peer connections. */
 import type { PeerHello, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
 import type { Refused, Verdict } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
 
 export type LinkEnd =
-  /** The connection was closed by the peer, by the end of its process, or by a network error. */
+  /** The peer closed the connection, the peer's process exited, or a network error occurred. */
   | 'closed'
   /** No frame has arrived for too long. */
   | 'silent'
-  /** The peer does not read what we send, or the network does not transport it. */
+  /** The send backlog stayed too large for too long: the peer is not reading, or the network is not delivering. */
   | 'stalled'
-  /** Too many messages that must not be dropped were waiting. */
+  /** The send backlog was full, and a message that must not be dropped could not be queued. */
   | 'overflow'
   /** The peer has opened a new connection, which replaces this one. */
   | 'replaced'
-  /** One of the two nodes does not accept the other. */
+  /** One of the two nodes refused the other node's hello message. */
   | 'refused'
   /** The peer has sent an invalid frame. */
   | 'invalid'
@@ -28,7 +28,7 @@ export interface LinkCounters {
   bytesReceived: number;
   messagesSent: number;
   messagesReceived: number;
-  /** Raft messages that were dropped because too much was waiting. */
+  /** The number of Raft messages that were dropped because the send backlog was too large. */
   messagesDropped: number;
 }
 
@@ -39,8 +39,8 @@ export interface OtherEnd {
   /** The node that we connected to; null if it connected to us. */
   readonly dialled: string | null;
   /**
-   * The node id in the peer's certificate. null without TLS, and for outgoing connections, whose certificate was
-   * checked while connecting.
+   * The node id in the peer's certificate. It is null without TLS. It is also null for outgoing connections, because
+   * their certificate was already checked while connecting.
    */
   readonly certified: string | null;
 }
@@ -53,7 +53,7 @@ export interface LinkOwner<Link> {
   patience(): number;
   judge(link: Link, hello: PeerHello): Verdict;
   helloTo(peer: string): PeerHello;
-  /** Called when this node has accepted the hello of an incoming connection, before it sends its own hello. */
+  /** Called on an incoming connection after this node has accepted the peer's hello, and before it sends its own. */
   claimed(link: Link, hello: PeerHello): void;
   up(hello: PeerHello): void;
   messages(link: Link, messages: readonly PeerMessage[]): void;
@@ -65,6 +65,6 @@ export interface LinkOwner<Link> {
   /** Called when the peer has refused this node. */
   told(link: Link, refusal: Refusal): void;
   invalid(link: Link, reason: string): void;
-  /** Called exactly once when a connection ends, whatever the reason. */
+  /** Called exactly once for each connection, when it closes for any reason. */
   ended(link: Link, reason: LinkEnd, wasUp: boolean): void;
 }

@@ -8,7 +8,7 @@ export interface LinkTuning extends OutboxLimits {
    * parallel.
    */
   readonly dialTimeoutMs: number;
-  /** The most parallel attempts to connect to one peer. Beyond it the oldest attempt is aborted. */
+  /** The maximum number of parallel attempts to connect to one peer. A further attempt aborts the oldest attempt. */
   readonly dialsAtOnceMax: number;
   /**
    * The first backoff between two connection attempts. It doubles up to `backoffMaxMs`, and up to half of each backoff
@@ -17,50 +17,52 @@ export interface LinkTuning extends OutboxLimits {
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
   /**
-   * A connection is closed after this many heartbeat intervals without a frame; up to three times as many under packet
-   * loss (src/raft/state/silences.ts).
+   * A connection is closed if no frame arrives for this many heartbeat intervals. Under packet loss the limit is up to
+   * three times as high (src/raft/state/silences.ts).
    */
   readonly silentHeartbeatsMax: number;
   /**
-   * How many heartbeat intervals an incoming connection may take to send its hello. Its round-trip time is not known
-   * yet.
+   * How many heartbeat intervals the peer of an incoming connection has to send its hello message. The limit is fixed,
+   * because the round-trip time to that peer is not known yet.
    */
   readonly strangerHeartbeatsMax: number;
-  /** How long an answer in the handshake may take, as a multiple of the previous step's round trip. */
+  /** The timeout for a handshake message, as a multiple of the round-trip time measured in the previous step. */
   readonly answerRoundTripsMax: number;
   /** A connection is closed after its send backlog has stayed above `bufferedBytesHard` for this many heartbeats. */
   readonly stalledHeartbeatsMax: number;
 }
 
 /**
- * Defaults for connections between nodes. They replace TCP's own timers, which grow to minutes and would delay a
- * cluster after its network works again.
+ * The default timeouts and limits for connections between nodes. Quorate does not rely on TCP's own timers, because
+ * they back off to minutes and would delay the cluster's recovery after a network outage.
  */
 export const LINK_TUNING: LinkTuning = {
   dialTimeoutMs: 300,
-  /** With 8 parallel attempts, each has about 2.5 s before it is aborted, more than any round trip on earth needs. */
+  /**
+   * With 8 parallel attempts, each runs for about 2.5 s before it is aborted. That exceeds any real round-trip time.
+   */
   dialsAtOnceMax: 8,
   backoffMinMs: 20,
   backoffMaxMs: 100,
   silentHeartbeatsMax: 10,
-  /** 5 s at the default heartbeat interval, the same as the listener's timeout for a first frame. */
+  /** 100 heartbeat intervals are 5 s by default, which equals the listener's timeout for a first frame. */
   strangerHeartbeatsMax: 100,
   answerRoundTripsMax: 3,
   stalledHeartbeatsMax: 40,
   /**
-   * A frame of this size delays the messages behind it by 52 ms at 10 Mbit/s. The receiver sees data arrive sooner,
-   * because the frame is sent in pieces (frame-pieces.ts).
+   * Keep frames small to limit head-of-line blocking: at 10 Mbit/s, a frame of 64 KiB delays the messages behind it by
+   * 52 ms. The connection does not look idle meanwhile, because the frame is sent in smaller pieces (frame-pieces.ts).
    */
   frameBytesTarget: 64 * 1024,
   /**
-   * Eight times the bytes that Raft keeps in flight to one follower, so appends beyond this backlog are
-   * retransmissions.
+   * Above this send backlog, Raft appends are dropped. The limit is eight times the bytes that Raft keeps in flight to
+   * one follower, so only retransmissions can exceed it.
    */
   bufferedBytesSoft: 16 * MIB,
   bufferedBytesHard: 32 * MIB,
 };
 
-/** The timeout of a connection attempt's step, in heartbeat intervals: 300 ms with default settings. */
+/** The timeout for each step of connecting (TCP, TLS, WebSocket), in heartbeat intervals: 300 ms by default. */
 const DIAL_HEARTBEATS = 6;
 
 /** Returns the default tuning with `changes` applied. The connect timeout grows with the heartbeat interval. */

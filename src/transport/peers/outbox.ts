@@ -1,17 +1,16 @@
 /**
- * Collects the messages for one peer until the turn ends, and divides them into frames. Pure functions.
+ * Collects the messages for one peer during an event-loop turn, and groups them into frames. It performs no I/O.
+ * Whether a message is queued depends on the backlog: the bytes in the outbox plus the unsent bytes in the socket.
  *
- *   waiting = in the outbox + not yet accepted by the kernel
+ *   | backlog              | Raft message with entries | other Raft message | any other message     |
+ *   |----------------------|---------------------------|--------------------|-----------------------|
+ *   | up to the soft limit | queued                    | queued             | queued                |
+ *   | up to the hard limit | dropped                   | queued             | queued                |
+ *   | above the hard limit | dropped                   | dropped            | closes the connection |
  *
- *   | waiting               | raft append with entries | other raft messages | everything else                       |
- *   |-----------------------|--------------------------|---------------------|---------------------------------------|
- *   | up to the soft limit  | queued                   | queued              | queued                                |
- *   | up to the hard limit  | dropped                  | queued              | queued                                |
- *   | above                 | dropped                  | dropped             | not possible: the connection must end |
- *
- * Raft retransmits lost messages, so Raft messages may be dropped, large ones first. Heartbeats and votes still get
- * through a slow connection. For all other messages the sender relies on their arrival, or on being told that the
- * connection ended.
+ * Raft messages may be dropped, because Raft retransmits them. Messages with entries are dropped first, so that
+ * heartbeats and votes still get through a slow connection. Other messages are never dropped silently: their sender
+ * relies on either their delivery or a notification that the connection has closed.
  */
 import type { Message } from '../../raft/contract/message.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
@@ -55,7 +54,7 @@ export class Outbox {
     return 'queued';
   }
 
-  /** Returns all messages in order, grouped into frames. */
+  /** Empties the outbox and returns its messages in order, grouped into frames. */
   take(): readonly (readonly PeerMessage[])[] {
     const [messages, sizes] = [this.#messages, this.#sizes];
     const whole = this.#bytes <= this.#limits.frameBytesTarget;
@@ -88,7 +87,7 @@ function split(
   return [...frames, open];
 }
 
-/** An upper estimate for everything in a message except its large byte fields. */
+/** An upper estimate of the encoded size of a message, excluding its variable-length payload. */
 const HEAD_BYTES = 128;
 const ENTRY_HEAD_BYTES = 32;
 const REQUEST_HEAD_BYTES = 32;

@@ -1,14 +1,13 @@
 /**
- * One connection to a peer, from the first byte to its end.
+ * One connection to a peer, from the handshake until it closes. The handshake is:
  *
- *     connects                                accepts
- *       │ hello ────────────────────────────────► │ checks it; an older connection of this peer ends here
- *       │ ◄──────────────────────────────── hello │ (or: refuse, close)
- *       │ checks it; up                           │
- *       │ ping ─────────────────────────────────► │ the other side has accepted too; up
- *       │ (or: refuse, close)                     │
+ *   dialling node                                   accepting node
+ *                           ──────── hello ───────► checks the hello, and closes any older connection to this peer
+ *   checks the hello;       ◄─────── hello ────────
+ *   the connection is up    ──────── ping ────────► the connection is up
  *
- * Messages are delivered to the node only after this handshake.
+ * A node that does not accept a hello replies with `refuse` and closes the connection. Messages are delivered to the
+ * node only after the handshake.
  */
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
 import type { PeerHello, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
@@ -28,8 +27,8 @@ type Phase =
   | { readonly name: 'ended'; readonly hello: PeerHello | null };
 
 /**
- * The size limit for a frame before the peer's hello, which has about a hundred bytes. Larger frames are not decoded,
- * so that an unknown sender cannot use up memory and time.
+ * The size limit for frames that arrive before the peer's hello message is accepted. A hello has about a hundred bytes.
+ * Larger frames are rejected without decoding, so that an unknown sender cannot waste memory and CPU time.
  */
 const GREETING = { frameBytesMax: 64 * 1024 };
 
@@ -61,7 +60,8 @@ export class PeerLink {
   #phase: Phase = { name: 'greeting' };
   #settingsDiffer: readonly string[] = [];
   /**
-   * The timeout for an answer during the handshake, in heartbeat intervals. The normal timeout applies if it is longer.
+   * How long to wait for the peer's next handshake message, in heartbeat intervals. If the normal idle timeout is
+   * longer, the idle timeout is used instead.
    */
   #answerTicksMax: number;
   #silentTicks = 0;
@@ -81,12 +81,12 @@ export class PeerLink {
     if (other.dialled !== null) this.#sendFrame([owner.helloTo(other.dialled)]);
   }
 
-  /** One sentence for each setting that differs between the two nodes. */
+  /** One warning message for each setting that differs between the two nodes. */
   get settingsDiffer(): readonly string[] {
     return this.#settingsDiffer;
   }
 
-  /** The peer's hello, after we have accepted it. */
+  /** The peer's hello message; null until this node has accepted it. */
   get hello(): PeerHello | null {
     return this.#phase.name === 'greeting' ? null : this.#phase.hello;
   }
@@ -95,7 +95,7 @@ export class PeerLink {
     return this.#phase.name === 'up';
   }
 
-  /** Whether a message has arrived within about a heartbeat. */
+  /** Whether the connection is up and has received a frame within about the last heartbeat interval. */
   get isLively(): boolean {
     return this.isUp && this.#silentTicks <= 1;
   }
@@ -120,8 +120,8 @@ export class PeerLink {
   }
 
   /**
-   * Checks the timeouts, and sends a ping if the connection is idle. Called once a heartbeat interval. Silence is
-   * counted in calls and not in elapsed time, so that a pause of this process does not look like a silent peer.
+   * Checks the timeouts, and sends a ping if the connection is idle. Called once per heartbeat interval. The idle
+   * timeout counts these calls instead of elapsed time, so that a pause of this process is not blamed on the peer.
    */
   tick(): void {
     if (this.#hasEnded()) return;
@@ -132,13 +132,13 @@ export class PeerLink {
     this.#stalledTicks = this.bufferedBytes > bufferedBytesHard ? this.#stalledTicks + 1 : 0;
     if (this.#stalledTicks > stalledHeartbeatsMax) return this.cut('stalled');
     if (this.#partial.takeGrowth()) {
-      // A large frame is arriving, and the peer's heartbeats and replies are queued behind it. Tell both the peer and
-      // this node that the connection is alive.
+      // A large frame is still arriving, and the peer's heartbeats and replies are queued behind it. Send an `arriving`
+      // message to both the peer and this node, so that neither concludes that the other has failed.
       this.#sendFrame(ARRIVING);
       this.#owner.messages(this, ARRIVING);
     } else if (this.#phase.name !== 'greeting' && !this.#sentSinceTick) {
-      // Ping an idle connection even before the peer's acceptance has arrived: the peer may already consider the
-      // connection up, and a round trip may take longer than its timeout.
+      // Ping an idle connection, even if the peer has not confirmed the handshake yet. The peer may already be applying
+      // its idle timeout, which can expire before the confirmation gets here.
       this.#sendFrame(PING);
     }
     this.#sentSinceTick = false;
@@ -149,7 +149,10 @@ export class PeerLink {
     return this.isUp ? usual : Math.max(usual, this.#answerTicksMax);
   }
 
-  /** Destroys the socket without a close frame, for a peer that does not read or that must notice the end at once. */
+  /**
+   * Destroys the socket without sending a close frame. Used when the peer is not reading, or when it must notice the
+   * disconnect at once.
+   */
   cut(reason: LinkEnd): void {
     this.#end(reason);
     this.#socket.terminate();
@@ -165,7 +168,7 @@ export class PeerLink {
     this.#end('refused');
   }
 
-  /** Ends the connection with a close frame. */
+  /** Sends the queued messages, and then closes the connection with a close frame. */
   stop(): void {
     this.flush();
     closeWith(this.#socket, CLOSE_GOING_AWAY, 'the node is stopping');
@@ -188,7 +191,7 @@ export class PeerLink {
     const decoded = decodePeerFrame(frame, this.#phase.name === 'greeting' ? GREETING : this.#owner);
     if (!decoded.ok) return this.#invalid(decoded.reason);
     const messages = decoded.value;
-    // Reject empty frames, which would otherwise reset the timeout for a hello without delivering one.
+    // Reject empty frames. Otherwise a sender could use them to keep resetting the handshake timeout.
     if (messages.length === 0) return this.#invalid('a frame without a message');
     if (came === 'in pieces' && messages.some(isPiece)) return this.#invalid('pieces within pieces');
     this.counters.messagesReceived += messages.length;
@@ -197,7 +200,8 @@ export class PeerLink {
       const message = messages[place];
       if (message === undefined) return;
       if (this.#handshake(message) === 'ended') return;
-      // The message that confirms the handshake is also the first one to be delivered.
+      // Move past each handshake message. The exception is an ordinary message that has confirmed the handshake,
+      // because that message must still be delivered.
       if (!this.isUp || message.type === 'hello') place += 1;
     }
     this.#deliver(place === 0 ? messages : messages.slice(place));
@@ -214,8 +218,8 @@ export class PeerLink {
   }
 
   /**
-   * Answers a request to join the cluster, and closes the connection. The sender may not be a member, so sends no
-   * hello.
+   * Answers a request to join the cluster, and closes the connection. Such a request arrives instead of a hello,
+   * because its sender may not be a member yet.
    */
   #asked(question: PlaceWanted): void {
     this.#sendFrame([this.#owner.answerTo(this, question)]);
@@ -278,8 +282,8 @@ export class PeerLink {
   }
 
   /**
-   * Handles a socket error. Only WebSocket protocol violations are reported here; other errors end in the `close`
-   * event.
+   * Handles a socket error. Reports only WebSocket protocol violations. Other errors are ignored, because the socket
+   * emits `close` after them.
    */
   #broken(error: Error): void {
     if (this.#hasEnded() || !('code' in error) || !String(error.code).startsWith('WS_ERR_')) return;

@@ -8,7 +8,10 @@ import type { Members, PeerIdentity } from './handshake.ts';
 import type { LinkTuning } from './link-tuning.ts';
 import type { LinkCounters, LinkEnd } from './link-owner.ts';
 
-/** One address of a peer. A peer that has moved has several: the one that it reported, and the one in the settings. */
+/**
+ * One address of a peer. A peer that has moved is listed several times: with the new address that it reported, and with
+ * its configured address.
+ */
 export interface PeerAddress {
   readonly id: string;
   readonly address: Endpoint;
@@ -20,17 +23,17 @@ export function addressesOf(peers: readonly PeerAddress[]): ReadonlyMap<string, 
   return found;
 }
 
-/** The nodes to connect to. May include this node itself. */
+/** The cluster's members and their addresses, which determine the connections. They may include this node itself. */
 export interface KnownMembers {
   readonly peers: readonly PeerAddress[];
   readonly members: Members;
-  /** The feature level of the cluster. */
+  /** The feature level (version of the wire and storage formats) that the cluster uses. */
   readonly level: number;
 }
 
 export interface PeerLinksOptions {
   readonly self: PeerIdentity;
-  /** The cluster's genesis record as stored at startup; null if this node belongs to no cluster yet. */
+  /** The record with which the cluster was founded, as stored at startup; null if this node has no cluster yet. */
   readonly genesis: Genesis | null;
   /** The addresses of the peers, at least one for each voter. May include this node itself. */
   readonly peers: readonly PeerAddress[];
@@ -40,7 +43,7 @@ export interface PeerLinksOptions {
   readonly level?: number;
   readonly heartbeatMs: number;
   readonly frameBytesMax: number;
-  /** Returns the factor, from 1 to 3, by which the timeout for a silent peer is extended. Called once a heartbeat. */
+  /** Returns a factor from 1 to 3 that extends the idle timeout of connections. Called on every heartbeat tick. */
   readonly patience?: () => number;
   /** Returns a number in [0, 1). */
   readonly random: () => number;
@@ -51,13 +54,13 @@ export interface PeerLinksOptions {
 
 /**
  * The callbacks of `PeerLinks`. They may run from socket events, from the heartbeat timer, or synchronously inside
- * `send` and `setGenesis`; never after `close`.
+ * `send` and `setGenesis`. They never run after `close`.
  */
 export interface PeerLinksHandlers {
   onUp(peer: string, hello: PeerHello): void;
-  /** Called when the connection to a peer ends, once for each `onUp`. */
+  /** Called when the connection to a peer closes. Each `onUp` is followed by one `onDown`. */
   onDown(peer: string, reason: LinkEnd): void;
-  /** Delivers a peer's messages in the order in which they were sent, except for hello, refuse and ping. */
+  /** Delivers a peer's messages in the order in which they were sent. Hello, refuse and ping are not delivered. */
   onMessages(peer: string, messages: readonly PeerMessage[]): void;
   /** Answers a node that asks to join, with `admitted` or `refuse`. */
   onPlaceWanted(question: PlaceWanted): PeerMessage;
@@ -74,11 +77,11 @@ export interface LinkWarning {
     | 'settings'
     /** A peer or an unknown program has sent an invalid frame. */
     | 'invalidFrame'
-    /** Something answers at a peer's address, but not as that node's peer port would. */
+    /** The server at a peer's address responds, but is not that node's peer port. */
     | 'foreign'
-    /** Two processes use the same identity. */
+    /** Two processes are connecting as the same node. */
     | 'contested';
-  /** The name in the other side's hello; null if it has sent none. */
+  /** The node id of the peer; null if the other side has not identified itself. */
   readonly peer: string | null;
   readonly code: ErrorCode;
   /** What is wrong, and what to do about it. */
@@ -88,7 +91,7 @@ export interface LinkWarning {
 export interface PeerStats {
   readonly id: string;
   readonly up: boolean;
-  /** The bytes that are not sent yet. */
+  /** The send backlog for this peer, in bytes. */
   readonly bufferedBytes: number;
   /** The counters of the current connection. */
   readonly link: LinkCounters | null;

@@ -1,7 +1,7 @@
 /**
- * Keeps one connection to every other node. The node's loop gets `onUp`, `onDown` and `onMessages`. It calls `send` any
- * number of times and `flush` once a turn. If a peer connects again, the new connection replaces the old one, because
- * the peer knows that the old one is gone while this node may not have noticed (half-open).
+ * Maintains one connection to every other node. The node's event loop receives `onUp`, `onDown` and `onMessages`. In
+ * each iteration, the loop calls `send` any number of times and then `flush` once. If a peer connects again, the new
+ * connection replaces the old connection, which is probably half-open: the peer has already given it up.
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
@@ -35,13 +35,14 @@ interface Slot {
   leaving: Cancel | null;
   downs: number;
   lastDown: LinkEnd | null;
-  /** How often the peer has replaced a working connection within the current `CONTEST_WINDOW_HEARTBEATS`. */
+  /** How often the peer has replaced a live connection with a new one. Reset every `CONTEST_WINDOW_HEARTBEATS`. */
   contests: number;
 }
 
 /**
- * If a peer replaces a working connection more often than this in one window, a warning says that two processes use its
- * identity. Such processes keep displacing each other, which a single process does not do.
+ * If a peer replaces a live connection more often than this within `CONTEST_WINDOW_HEARTBEATS`, this node warns that
+ * two processes run as that peer. Two such processes keep replacing each other's connection, whereas a single process
+ * reconnects only after its connection has failed.
  */
 const CONTESTS_MAX = 2;
 const CONTEST_WINDOW_HEARTBEATS = 40;
@@ -55,7 +56,7 @@ export class PeerLinks {
   readonly #tuning: LinkTuning;
   readonly #owner: LinkOwner<PeerLink>;
   readonly #slots = new Map<string, Slot>();
-  /** All connections that are not fully closed, including those without a hello. */
+  /** All connections that are not fully closed, including connections that have not completed the handshake. */
   readonly #connections = new Map<FrameSocket, PeerLink>();
   readonly #warnings = new WarningFilter();
   #genesis: Genesis | null;
@@ -87,7 +88,7 @@ export class PeerLinks {
     }
   }
 
-  /** Connects to the peers that this node must connect to. The others arrive through `accept`. */
+  /** Dials the peers whose node id is larger than this node's. The other peers dial this node (see `accept`). */
   start(): void {
     if (this.#state !== 'new') throw new Error(`peer links are ${this.#state}`);
     this.#state = 'running';
@@ -106,8 +107,8 @@ export class PeerLinks {
   }
 
   /**
-   * Returns the address at which the peer was reached, or null if this node has not connected to it or the connection
-   * is not up.
+   * Returns the address at which this node dialled the peer. Returns null if the connection is down, or if the peer
+   * opened it.
    */
   reachedAt(peer: string): Endpoint | null {
     return this.isUp(peer) ? (this.#slots.get(peer)?.dialler?.reachedAt ?? null) : null;
@@ -118,20 +119,23 @@ export class PeerLinks {
     return this.#slots.get(peer)?.link?.send(message) ?? false;
   }
 
-  /** Called once a turn. Sends the queued messages of each peer in one frame, or in several above about 64 KiB. */
+  /** Sends the queued messages of each peer, batched into frames of about 64 KiB. Called once per event-loop turn. */
   flush(): void {
     for (const { link } of this.#slots.values()) link?.flush();
   }
 
-  /** Sets the cluster that this node's hello names, and closes the connections to peers that are not members of it. */
+  /**
+   * Sets the cluster's founding record, whose cluster id goes into this node's hello messages. Closes the connections
+   * to peers that are not members of that cluster.
+   */
   setGenesis(genesis: Genesis): void {
     this.#genesis = genesis;
     for (const { link } of this.#slots.values()) if (link !== null) this.#rejudge(link);
   }
 
   /**
-   * Checks a connection again with current knowledge: its peer may belong to another cluster, or have been replaced by
-   * another incarnation. Returns true if the connection was ended.
+   * Repeats the handshake checks on an existing connection, after the cluster or its members have changed. Closes the
+   * connection and returns true if the peer is no longer accepted.
    */
   #rejudge(link: PeerLink): boolean {
     if (link.hello === null) return false;
@@ -140,7 +144,7 @@ export class PeerLinks {
     return !verdict.accept;
   }
 
-  /** Connects to new members, uses the new address of those that have moved, and disconnects removed ones. */
+  /** Connects to new members, updates the addresses of members that have moved, and disconnects removed members. */
   setMembers({ peers, members, level }: KnownMembers): void {
     if (this.#state === 'closed') return;
     this.#members = members;
@@ -151,8 +155,8 @@ export class PeerLinks {
       const addresses = found.get(id) ?? [];
       const known = this.#slots.get(id);
       if (known?.dialler) known.dialler.addresses = addresses;
-      // Cancel a pending disconnect: a removed member may be added again, also while this node replays older
-      // memberships from its log.
+      // Cancel a pending disconnect, because the peer is a member again. This can also happen while this node replays
+      // old membership changes from its log.
       known?.leaving?.();
       if (known !== undefined) known.leaving = null;
       if (known?.link) this.#rejudge(known.link);
@@ -163,7 +167,7 @@ export class PeerLinks {
     }
   }
 
-  /** Disconnects a removed member after a delay, because a removed leader must first transfer its leadership. */
+  /** Disconnects a removed member after a delay. The delay gives a removed leader time to transfer its leadership. */
   #remove(slot: Slot): void {
     slot.leaving ??= this.#clock.schedule(LEAVING_HEARTBEATS * this.#options.heartbeatMs, () => {
       const { id, dialler, link } = slot;
@@ -173,7 +177,7 @@ export class PeerLinks {
     });
   }
 
-  /** One sentence for each setting that differs between this node and a connected peer. */
+  /** One warning message for each setting that differs between this node and a connected peer. */
   get settingsDiffer(): readonly string[] {
     return [...this.#slots.values()].flatMap(({ link }) => link?.settingsDiffer ?? []);
   }
@@ -194,7 +198,8 @@ export class PeerLinks {
   }
 
   /**
-   * Sends queued messages, closes all connections, and ends those that remain after `boundMs`. No handler is called.
+   * Sends the queued messages and closes all connections. Destroys the connections that are still open after `boundMs`.
+   * No handler is called.
    */
   async close(boundMs: number = CLOSE_BOUND_MS): Promise<void> {
     if (this.#state === 'closed') return;
@@ -310,7 +315,9 @@ export class PeerLinks {
     this.#handlers.onDown(slot.id, reason);
   }
 
-  /** Returns the slot of a peer whose hello was accepted. It must exist, because only members are accepted. */
+  /**
+   * Returns the state kept for a peer whose hello was accepted. It always exists, because only members are accepted.
+   */
   #slotOf(id: string): Slot {
     const slot = this.#slots.get(id);
     if (slot === undefined) throw new Error(`no slot for ${id}`);

@@ -1,9 +1,8 @@
 /**
- * Asks the other nodes to admit this node to their cluster, or to tell it the current members. This node opens a short
- * connection to each, even to those that would normally connect to it. It repeats the request after a pause, until
- * `stop`.
- *
- *   ─ placeWanted ─►   ◄─ admitted ─ close      or   ◄─ refuse ─ close, or no answer
+ * Asks the other nodes to admit this node to their cluster, or to report the current members. This node opens a
+ * short-lived connection to every peer, even to peers that would normally dial this node. It sends `placeWanted`, and
+ * the peer replies with `admitted` or `refuse` and closes the connection. The request is repeated after a pause, until
+ * `stop` is called.
  */
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -27,7 +26,7 @@ const PAUSE_MS = 1_000;
 export interface PlaceSeekerHandlers {
   /** Called when a peer answers that this node is a member of its cluster. */
   admitted(genesis: Genesis, membership: Membership, index: LogIndex): void;
-  /** Called when a peer has refused the request, or does not know the answer. */
+  /** Called when a peer has refused the request or cannot decide it yet, or when the wrong server has answered. */
   refused(peer: string, why: string, code: ErrorCode): void;
 }
 

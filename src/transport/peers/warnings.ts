@@ -4,16 +4,19 @@ import type { LinkWarning } from './peer-links-io.ts';
 
 const REPEAT_MS = 30_000;
 /**
- * The most warnings that are remembered to suppress repeats. Untrusted senders can cause any number of different ones.
+ * The maximum number of warnings that are remembered to suppress repeats. A limit is needed, because untrusted senders
+ * can cause any number of different warnings.
  */
 const REMEMBERED_MAX = 256;
 
-/** The most characters in a warning, the same limit as for the message of a refusal (wire/messages/shared-shapes.ts). */
+/** The maximum length of a warning. It equals the limit for a refusal's message (wire/messages/shared-shapes.ts). */
 const LENGTH_MAX = 4_096;
 /** Characters that move the cursor, colour the screen or change the direction of the text. */
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** Replaces control characters in a warning, because it may quote text from the peer and is read in a terminal. */
+/**
+ * Replaces control characters in a warning. A warning may quote untrusted text from a peer, and is shown in terminals.
+ */
 export function legible(warning: LinkWarning): LinkWarning {
   const { peer, message } = warning;
   return { ...warning, peer: peer === null ? null : plain(peer), message: plain(message) };

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 /** Cancels a scheduled task. Has no effect once the task has run. */
 export type Cancel = () => void;
 
-/** The clock that this folder uses: monotonic, in milliseconds, and provided by the caller. */
+/** A monotonic clock in milliseconds, with timers. It is injected, so that the simulator can replace it. */
 export interface Clock {
   now(this: void): number;
   schedule(this: void, delayMs: number, task: () => void): Cancel;

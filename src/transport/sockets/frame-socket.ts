@@ -1,5 +1,5 @@
 /**
- * The part of a WebSocket that this folder uses, so that the simulator can replace it. A socket of `ws` satisfies it.
+ * The subset of the WebSocket API that Quorate uses. Sockets of the `ws` library and simulated sockets implement it.
  */
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 
@@ -11,17 +11,17 @@ export interface FrameSocket {
   /** Sends a binary frame. The callback `sent` is called when the bytes were sent or the connection has failed. */
   send(frame: Uint8Array, sent?: () => void): void;
   close(code: number, reason?: string): void;
-  /** Closes the connection at once. The event `close` follows as usual. */
+  /** Destroys the connection at once, without a close frame. The `close` event is still emitted. */
   terminate(): void;
   /** Stops reading until `resume`. */
   pause(): void;
   resume(): void;
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): unknown;
-  /** Reports the bytes of memory that a partly received message holds, and 0 once it is complete. */
+  /** `unfinished` reports how many bytes a partly received message occupies, and 0 once the message is complete. */
   on(event: 'unfinished', listener: (bytes: number) => void): unknown;
   /**
-   * `close` is emitted once for every connection. `buffered` means that `bufferedAmount` has changed without `send`,
-   * which happens only for connections within this process.
+   * `close` is emitted once for every connection. `buffered` is emitted when `bufferedAmount` changes without a call to
+   * `send`; only in-process connections emit it.
    */
   on(event: 'close' | 'buffered', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
@@ -49,5 +49,5 @@ export interface UnexpectedResponse {
   readonly statusMessage?: string | undefined;
 }
 
-/** Connects to the peer port of a node. No event is emitted before this returns. */
+/** Connects to the peer port of a node. The returned socket emits no event before the function has returned. */
 export type DialPeer = (address: Endpoint, frameBytesMax: number, id: string) => DialledSocket;

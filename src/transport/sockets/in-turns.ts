@@ -1,9 +1,9 @@
 import type { Clock } from './clock.ts';
 
-/** The most items handled before yielding to the event loop. Rechecking one certificate blocks it for about 0.2 ms. */
+/** How many items are handled before yielding to the event loop. A typical item, a certificate check, takes 0.2 ms. */
 const ITEMS_IN_A_TURN = 50;
 
-/** Calls `act` for each item, and lets other work happen in between. */
+/** Calls `act` for each item, and yields to the event loop after every `ITEMS_IN_A_TURN` items. */
 export function inTurns<Item>(
   clock: Pick<Clock, 'schedule'>,
   items: readonly Item[],

@@ -20,7 +20,7 @@ export function serverTerms(keys: Keys, minVersion: SecureVersion): SecureContex
   return { ...keys, minVersion, secureOptions: constants.SSL_OP_NO_TICKET };
 }
 
-/** Returns the context for connections to other nodes. */
+/** Returns the TLS context for outgoing connections to other nodes. */
 export function peerContext(keys: Keys): SecureContext {
   return createSecureContext({ ...keys, minVersion: 'TLSv1.3' });
 }
@@ -33,7 +33,10 @@ interface Names {
 
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 
-/** Returns the node that owns the certificate, or null for a client's certificate, which is not valid for servers. */
+/**
+ * Returns the id of the node that owns the certificate. Returns null for a client certificate, which is recognized by
+ * its lack of the serverAuth key usage.
+ */
 export function nodeNamed({ subject, ext_key_usage: uses }: Names): string | null {
   const name = subject?.CN;
   return typeof name === 'string' && (uses === undefined || uses.includes(SERVER_AUTH)) ? name : null;
@@ -43,18 +46,21 @@ export type Shown =
   | { readonly kind: 'none' }
   /** The certificate failed verification. `fault` is OpenSSL's error code. */
   | { readonly kind: 'refused'; readonly fault: string }
-  /** Signed by our CA, and valid when the connection began. `node` is the owner if that is a node. */
+  /**
+   * The certificate is signed by our CA, and was valid when the connection was opened. `node` is the id of the node
+   * that owns the certificate; null for a client certificate.
+   */
   | {
       readonly kind: 'valid';
       readonly name: string;
       readonly node: string | null;
-      /** Milliseconds since 1970. */
+      /** When the certificate expires, in milliseconds since 1970. */
       readonly endsAt: number;
     };
 
 /** Returns the certificate of the request's sender. */
 export function certificateOf({ socket }: Pick<IncomingMessage, 'socket'>): Shown {
-  // For a closed connection Node.js returns null, contrary to its types.
+  // Check `destroyed` first: on a closed socket `getPeerCertificate` returns null, although its type says otherwise.
   if (!(socket instanceof TLSSocket) || socket.destroyed) return { kind: 'none' };
   const certificate = socket.getPeerCertificate();
   if (Object.keys(certificate).length === 0) return { kind: 'none' };

@@ -1,4 +1,4 @@
-/** Connects to other nodes over TLS, and ends connections to nodes whose certificate is no longer accepted. */
+/** Connects to other nodes over TLS, and closes connections to nodes whose certificate is no longer accepted. */
 import { X509Certificate } from 'node:crypto';
 import type { DetailedPeerCertificate, SecureContext } from 'node:tls';
 import { QuorateError } from '../../wire/errors.ts';

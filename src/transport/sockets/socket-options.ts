@@ -1,4 +1,4 @@
-/** The options of all WebSockets between nodes and clients, on both sides. */
+/** The WebSocket options and close codes that both the dialling and the accepting side of a connection use. */
 import type { FrameSocket } from './frame-socket.ts';
 
 /** The WebSocket close code for an endpoint that is shutting down (RFC 6455 §7.4.1). */
@@ -7,10 +7,10 @@ export const CLOSE_POLICY = 1008;
 /** The WebSocket close code "Unauthorized", as registered with IANA. */
 export const CLOSE_UNAUTHORIZED = 3000;
 
-/** A control frame has at most 125 bytes, two of them for the code (RFC 6455 §5.5). */
+/** The maximum length of a close reason. A close frame holds 125 bytes, of which the code takes two (RFC 6455 §5.5). */
 const CLOSE_REASON_BYTES_MAX = 123;
 
-/** About the smallest TCP segment that IPv4 must transport. On a very slow connection data arrives in such pieces. */
+/** The assumed size of a small TCP segment, close to the IPv4 minimum. Very slow links deliver data in such chunks. */
 const SEGMENT_BYTES = 512;
 
 export interface SocketLimits {
@@ -26,19 +26,20 @@ export function socketLimits(frameBytesMax: number): SocketLimits {
   return {
     perMessageDeflate: false,
     maxPayload: frameBytesMax,
-    // Quorate never fragments messages. The default of 16,384 would allow an attacker to use much memory with tiny
-    // fragments.
+    // Allow few fragments per message, since Quorate never fragments messages. The `ws` default of 16,384 would let an
+    // attacker waste memory with tiny fragments.
     maxFragments: 16,
-    // The largest frame must be accepted even if it arrives in small TCP segments. With the recommended limit of 1,024
-    // chunks, frames above 1.4 MiB would fail.
+    // Allow enough chunks for the largest frame to arrive in small TCP segments. With a fixed limit of 1,024 chunks,
+    // frames above 1.4 MiB would be rejected.
     maxBufferedChunks: 1_024 + Math.ceil(frameBytesMax / SEGMENT_BYTES),
     closeTimeout: 5_000,
   };
 }
 
 /**
- * Masks protect proxies from browsers (RFC 6455 §10.3). Between our own processes a mask of zeros is valid, and ws then
- * skips the XOR on both sides. This also means that `send` never changes the caller's bytes.
+ * Sets a WebSocket frame's mask to zeros, which makes `ws` skip the XOR on both sides. As a result, `send` never
+ * modifies the caller's bytes. This is safe between our own processes, because masking only protects proxies from
+ * malicious web pages (RFC 6455 §10.3).
  */
 export function zeroMask(mask: Buffer): void {
   mask.fill(0);
@@ -47,6 +48,6 @@ export function zeroMask(mask: Buffer): void {
 /** Closes a connection with a reason, shortened to fit into a close frame. */
 export function closeWith(socket: FrameSocket, code: number, reason: string): void {
   const bytes = Buffer.from(reason, 'utf8').subarray(0, CLOSE_REASON_BYTES_MAX);
-  // A character that is cut in the middle would make the frame invalid.
+  // If the truncation split a multi-byte character, drop the remainder, because the reason must be valid UTF-8.
   socket.close(code, bytes.toString('utf8').replace(/\uFFFD+$/u, ''));
 }
