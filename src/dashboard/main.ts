@@ -1,4 +1,4 @@
-/** Asks every node once a second and displays the answers. */
+/** The dashboard's entry point. Polls every node once a second and renders the results. */
 import { Charts } from './views/charts.ts';
 import { Cluster, type Member } from './data/cluster.ts';
 import { happeningsIn } from './data/events.ts';
@@ -28,7 +28,8 @@ const charts = new Charts(partAs('charts', HTMLElement), show);
 const asked = new Set<string | null>();
 
 /**
- * Polls one node. `address` is null for the node that served the page, and `id` is null until that node has answered.
+ * Polls one node. For the node that served the page, `address` is always null, and `id` is null until its first
+ * response.
  */
 async function ask(id: string | null, address: string | null): Promise<void> {
   const answer = await nodes.read(address, 'v1/status');
@@ -93,7 +94,8 @@ function show(): void {
 }
 
 /**
- * Returns when the current leader took over, by the page's clock; null if there is no leader or the time is unknown.
+ * Returns when the current leader took over, as a `performance.now()` time; null if there is no leader or the time is
+ * unknown.
  */
 function leaderSince(members: readonly Member[], { leader, term }: Verdict, now: number): number | null {
   const knowing = members.find(

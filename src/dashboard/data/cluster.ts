@@ -1,30 +1,31 @@
 /**
- * Combines what each node reports about itself and the others. A node that the page cannot reach is not necessarily
- * down: the browser may not know its name. Then the other nodes' connections show whether it runs.
+ * Combines the status reports of all nodes into one view of the cluster. A node that the page cannot reach is not
+ * necessarily down: the browser may be unable to resolve its host name. Such a node counts as running if other nodes
+ * report a connection to it.
  */
 import { isLinked, type MemberReport, type NodeReport } from './node-report.ts';
 
 /**
- * Why the page has no status from a node. `silent`: no response. `refusing`: the node runs but does not allow this
- * page. `locked`: the node needs another access token.
+ * Why the page has no status from a node. `silent`: the node does not respond. `refusing`: the node responds, but
+ * refuses the page's request. `locked`: the node requires a valid access token.
  */
 export type Silence = 'silent' | 'refusing' | 'locked';
 
 export interface Member extends Pick<MemberReport, 'role'> {
   readonly id: string;
-  /** HOST:PORT for clients; empty while it is unknown. */
+  /** The member's client address as HOST:PORT; empty while it is unknown. */
   readonly address: string;
   /** The latest status from this member, however old; null if it has never answered. */
   readonly report: NodeReport | null;
   /** `hidden`: the member runs, but the page cannot read its status. `unknown`: its first answer is still pending. */
   readonly condition: 'answers' | 'hidden' | 'down' | 'unknown';
-  /** When the member last began or stopped answering, by the page's clock. */
+  /** When the member last started or stopped responding to the page, as a `performance.now()` time. */
   readonly since: number;
-  /** The ids of the answering nodes that are connected to this member. */
+  /** The ids of the nodes that report a connection to this member. Only nodes that respond to the page are included. */
   readonly linkedBy: readonly string[];
   /**
-   * How many committed entries the member had not applied in both of its last two reports. Entries that were committed
-   * within `ON_THE_WAY_MS` do not count.
+   * The member's lag: the number of committed entries that it has not applied. To hide short spikes, this is the
+   * smaller value of its last two reports, and entries committed within the last `ON_THE_WAY_MS` are not counted.
    */
   readonly behind: number;
 }
@@ -37,12 +38,13 @@ interface Contact {
   misses: number;
   lacked: number;
   behind: number;
-  /** When the node last began or stopped answering, by the page's clock. */
+  /** When the node last started or stopped responding to the page, as a `performance.now()` time. */
   since: number;
 }
 
 /**
- * Entries committed within this time do not count as lag: replication takes a moment, and polls are not simultaneous.
+ * Entries that were committed less than this long ago do not count towards a node's lag, because replication takes time
+ * and the nodes are not polled at the same instant.
  */
 const ON_THE_WAY_MS = 500;
 const COMMITS_KEPT = 16;
@@ -50,7 +52,7 @@ const COMMITS_KEPT = 16;
 export class Cluster {
   readonly #contacts = new Map<string, Contact>();
   readonly #commits: { readonly at: number; readonly index: number }[] = [];
-  /** The node that served the page; null until it has answered. */
+  /** The id of the node that served the page; null until that node has answered a status request. */
   #home: string | null = null;
   #silence: Silence | null = null;
 
@@ -59,7 +61,8 @@ export class Cluster {
   }
 
   /**
-   * Why the node that served the page has not given a first status; null if it has, or if no request has failed yet.
+   * Why the page could not get its first status from the node that served it. Null before any request has failed, and
+   * once a status has arrived.
    */
   get silence(): Silence | null {
     return this.#silence;
@@ -87,7 +90,10 @@ export class Cluster {
     if (this.#commits.length > COMMITS_KEPT) this.#commits.shift();
   }
 
-  /** Records a failed status request. `id` is null for the node that served the page, until its id is known. */
+  /**
+   * Records a failed status request. `id` is null if the request went to the node that served the page and that node's
+   * id is not known yet.
+   */
   missed(id: string | null, silence: Silence, now: number): void {
     if (id === null) {
       this.#silence = silence;
@@ -101,7 +107,8 @@ export class Cluster {
   }
 
   /**
-   * The ids and addresses of the other nodes to poll. The node that served the page is polled at the page's own URL.
+   * The ids and addresses of the nodes to poll. Excludes the node that served the page, which is polled at the page's
+   * own URL.
    */
   get addresses(): ReadonlyMap<string, string> {
     const known = this.members.filter(({ id, address }) => address !== '' && id !== this.#home);
@@ -118,7 +125,10 @@ export class Cluster {
       .toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
   }
 
-  /** The members according to the node that has applied most entries. If no node answers, the last known ones. */
+  /**
+   * The member list of the responding node with the highest applied index. If no node responds, the last reports of all
+   * nodes are used instead.
+   */
   get #inForce(): readonly MemberReport[] {
     const heard = [...this.#contacts.values()].filter(({ report }) => report !== null);
     const present = heard.filter(({ silence }) => silence === null);
@@ -148,11 +158,11 @@ export class Cluster {
     return { id, role, address, report, since, behind, linkedBy, condition: conditionOf() };
 
     function conditionOf(): Member['condition'] {
-      // One missed answer counts as a busy node, not as a failure, if other nodes are still connected to it.
+      // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.
       const isBusy = misses === 1 && linkedBy.length > 0;
       if ((silence === null || isBusy) && report !== null) return 'answers';
       if (silence === null && address !== '') return 'unknown';
-      // If the node is silent or has no known address, the other nodes' connections to it decide whether it runs.
+      // A node that does not respond, or has no known address, counts as running if another node is connected to it.
       const isSilent = silence === 'silent' || silence === null;
       return linkedBy.length > 0 || !isSilent ? 'hidden' : 'down';
     }

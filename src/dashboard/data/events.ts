@@ -9,7 +9,7 @@ export interface Happening {
   readonly text: string;
 }
 
-/** Reports with the same subject within this time are treated as one event. */
+/** Matching reports from several nodes are merged into one event if they are less than this far apart. */
 const SAME_MOMENT_MS = 2_000;
 
 /** Merges the nodes' reports into a list of events, newest first. `events` must be sorted oldest first. */

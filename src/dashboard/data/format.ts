@@ -1,4 +1,4 @@
-/** Formats numbers and times for people. */
+/** Formats numbers, sizes and durations for display. */
 
 const SECOND = 1_000;
 const MINUTE = 60 * SECOND;
@@ -6,7 +6,7 @@ const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
-/** The two largest units: `4 min 12 s`, `3 d 2 h`. */
+/** Formats a duration with its two largest units: `4 min 12 s`, `3 d 2 h`. */
 export function duration(ms: number): string {
   if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / SECOND))} s`;
   if (ms < HOUR) return parts(ms, MINUTE, 'min', SECOND, 's');

@@ -1,4 +1,4 @@
-/** Tolerant accessors for the JSON answers of nodes, which have more or fewer fields depending on their version. */
+/** Accessors for the nodes' JSON responses. They tolerate missing fields, because the fields vary between versions. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 export function fieldsOf(value: unknown): Fields {

@@ -1,4 +1,4 @@
-/** Determines who was the leader at which time, as far as the nodes report it. */
+/** Reconstructs from the nodes' events which node was the leader at which time. */
 import { numberOf, textOf } from './json.ts';
 import type { NodeEvent } from './past-report.ts';
 
@@ -10,26 +10,29 @@ export interface Reign {
   readonly to: number | null;
 }
 
-/** Reports of a lost leader that are less than this far apart are attributed to the same failure. */
+/**
+ * If nodes report the loss of their leader less than this far apart, the reports are attributed to the same failure.
+ */
 const SAME_CAUSE_MS = 2_000;
 
 interface Begun {
   readonly leader: string;
   from: number;
-  /** When each node reported this leader as lost. A node that heard from the leader again is removed. */
+  /** Maps each node to the time when it lost contact with this leader. The entry is deleted if the contact returns. */
   readonly lostAt: Map<string, number>;
   /** When the leader began to transfer its leadership; null if it did not. */
   handedOverAt: number | null;
 }
 
 /**
- * Returns the periods of leadership. Each node reports when it learns of a leader and when it loses it. A period begins
- * with the first report, and ends with a transfer or with the first loss that leads to the next election. A much
- * earlier loss by a single paused or isolated node (n3 below) does not end it:
+ * Returns the periods of leadership. Each node reports when it learns of a leader and when it loses contact with the
+ * leader. A period begins with the first report of its leader. It ends when the leader starts a transfer, or with the
+ * loss of contact that led to the next election. If a single paused or isolated node lost contact much earlier (n3
+ * below), that loss is ignored:
  *
- *   n2   n1 leads ────────────────────── lost  n2 leads ──►
- *   n3   n1 leads ── lost (isolated) ─────────────── n2 leads ──►
- *        [ n1, term 1                   ]      [ n2, term 2
+ *   n2 reports   n1 leads ────────────────────── lost  n2 leads ──►
+ *   n3 reports   n1 leads ── lost (isolated) ─────────────── n2 leads ──►
+ *   periods      [ n1, term 1                   ]      [ n2, term 2
  */
 export function reignsIn(events: readonly NodeEvent[], present: Omit<Reign, 'to'> | null): readonly Reign[] {
   const begun = new Map<number, Begun>();
@@ -57,7 +60,7 @@ export function reignsIn(events: readonly NodeEvent[], present: Omit<Reign, 'to'
   });
 }
 
-/** Returns when a leadership ended. `next` is when the next leader took over; null if there is none. */
+/** Returns when a period of leadership ended. `next` is when the next leader took over; null if there is none yet. */
 function endOf({ lostAt, handedOverAt }: Begun, next: number | null): number | null {
   if (handedOverAt !== null) return Math.min(handedOverAt, next ?? handedOverAt);
   const losses = [...lostAt.values()].filter((at) => next === null || at <= next).toSorted((a, b) => b - a);

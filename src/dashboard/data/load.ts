@@ -7,7 +7,8 @@ export interface Load {
   readonly reads: readonly number[];
   readonly writes: readonly number[];
   /**
-   * The median latency in milliseconds for each step (`p99`: the 99th percentile); null for a step without requests.
+   * The median latency of each time step, in milliseconds; null for a step without requests. `p99` is the same for the
+   * 99th percentile.
    */
   readonly p50: readonly (number | null)[];
   readonly p99: readonly (number | null)[];
@@ -44,7 +45,7 @@ export function loadIn(
   };
 }
 
-/** Returns the fraction of a sample's interval that overlaps a time step. Samples are not aligned with the steps. */
+/** Returns the fraction of a sample's interval that lies in the given time step. A sample may span several steps. */
 function shareOf({ from, to }: LoadSample, start: number, stepMs: number): number {
   const within = Math.min(to, start + stepMs) - Math.max(from, start);
   return within / Math.max(1, to - from);
@@ -60,7 +61,7 @@ function sum(counts: readonly number[]): number {
   return counts.reduce((all, each) => all + each, 0);
 }
 
-/** Returns the upper limit of the bucket that contains the quantile; infinite for the last bucket. */
+/** Returns the upper bound of the histogram bucket that contains the quantile `part`; Infinity for the last bucket. */
 export function quantile(
   counts: readonly number[],
   part: number,

@@ -20,7 +20,7 @@ export class NodeAccess {
     this.#token = token;
   }
 
-  /** `address` is HOST:PORT of a node, or null for the one that served this page. */
+  /** Fetches JSON from a node. `address` is the node's HOST:PORT, or null for the node that served this page. */
   async read(address: string | null, path: string): Promise<Answer> {
     try {
       const response = await fetch(urlOf(address, path), {
@@ -38,8 +38,8 @@ export class NodeAccess {
 }
 
 /**
- * Whether the node responds at all. A browser reports a CORS refusal like a network failure, and a `no-cors` request
- * tells the two apart.
+ * Whether the node responds at all. A browser reports a CORS refusal and a network failure as the same error, so this
+ * sends a `no-cors` request, which fails only in the second case.
  */
 async function isThere(address: string | null): Promise<boolean> {
   try {
@@ -55,8 +55,9 @@ async function isThere(address: string | null): Promise<boolean> {
 }
 
 /**
- * Returns the URL of a path on a node. The node that served the page (`address` null) is reached at the page's own URL,
- * which may be a tunnel. Other nodes are reached with the page's protocol, HTTP or HTTPS.
+ * Returns the URL of a path on a node. A null `address` means the node that served the page. That node is reached at
+ * the page's own URL, because the browser may reach it only through a tunnel. Other nodes are reached at their address,
+ * with the page's protocol (HTTP or HTTPS).
  */
 function urlOf(address: string | null, path: string): string {
   return address === null ? new URL(path, document.baseURI).href : `${location.protocol}//${address}/${path}`;

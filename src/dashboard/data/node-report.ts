@@ -25,7 +25,9 @@ export interface NodeReport {
   readonly refusesGrowth: boolean;
   readonly contested: readonly string[];
   readonly settingsDiffer: readonly string[];
-  /** A message if the nodes' states differ and no majority shows which is right; otherwise empty. */
+  /**
+   * An error message if the nodes' state machines have diverged and no majority agrees on one state; otherwise empty.
+   */
   readonly undecided: string;
   readonly damaged: readonly string[];
   /** Time until the node's certificate expires; null if the node has no certificate. */
@@ -84,7 +86,7 @@ export function readReport(json: unknown): NodeReport | null {
 
 function readMember(json: unknown): MemberReport {
   const said = fieldsOf(json);
-  // Older nodes send no role, because all members were voters.
+  // Default to voter: older versions send no role, because all their members are voters.
   const role = textOf(said['role']) || 'voter';
   return { id: textOf(said['id']), role, client: textOf(said['client']), linked: said['linked'] === true };
 }

@@ -1,8 +1,8 @@
-/** The fields that the page reads from a node's `/v1/events`. Times are converted to the page's own clock. */
+/** The fields that the page reads from a node's `/v1/events`. Times are converted to `performance.now()` times. */
 import { fieldsOf, listOf, numberOf, textOf, type Fields } from './json.ts';
 
 export interface PastReport {
-  /** The earliest and the latest time at which the node may have started. */
+  /** The earliest and the latest possible start time of the node. The gap is the round-trip time of the request. */
   readonly startedWithin: readonly [number, number];
   /** The node's uptime when it answered. The next request passes it as `sinceMs` to get only newer events. */
   readonly uptimeMs: number;
@@ -28,7 +28,7 @@ export interface LoadSample {
   readonly writes: readonly number[];
 }
 
-/** When the request was sent and answered, by the page's clock. */
+/** When the page sent a request and when it received the response, as `performance.now()` times. */
 export interface Exchange {
   readonly sentAt: number;
   readonly heardAt: number;

@@ -1,7 +1,7 @@
-/** The recent events and load samples of all nodes. The page fetches each only once and keeps it in memory. */
+/** Caches the recent events and load samples of all nodes in memory, so that the page fetches only new data. */
 import type { LoadSample, NodeEvent, PastReport } from './past-report.ts';
 
-/** How long load samples are kept: slightly longer than the longest time axis of five minutes. */
+/** How long load samples are kept: slightly more than five minutes, the longest period that the charts show. */
 const KEPT_MS = 310_000;
 const EVENTS_MAX = 1_000;
 
@@ -17,13 +17,14 @@ export class Past {
   #bucketsMs: readonly number[] = [];
   #knownSince = Number.POSITIVE_INFINITY;
 
-  /** Returns the uptime of the node up to which its events were fetched, for the `sinceMs` of the next request. */
+  /** Returns the `sinceMs` parameter for the next request to this node: the node's uptime at its previous response. */
   sinceMs(node: string): number {
     return this.#sources.get(node)?.sinceMs ?? 0;
   }
 
   /**
-   * Stores a node's report. Returns false if the node has restarted; the caller must then fetch all its events again.
+   * Stores a node's report. If the node has restarted since its previous report, stores nothing and returns false; the
+   * caller must then fetch the node's events again from the beginning.
    */
   heard(node: string, report: PastReport, now: number): boolean {
     const { startedWithin, uptimeMs, events, load, bucketsMs } = report;
@@ -47,7 +48,9 @@ export class Past {
     return this.#events;
   }
 
-  /** The earliest start of a node that has answered; infinite if none has. */
+  /**
+   * The earliest start time of any node that has responded, and so the start of the known history; initially Infinity.
+   */
   get knownSince(): number {
     return this.#knownSince;
   }
@@ -56,7 +59,7 @@ export class Past {
     return this.#load;
   }
 
-  /** The limits of the buckets in `load`, the same on all nodes. */
+  /** The upper bounds of the latency buckets in `load`, in milliseconds. All nodes use the same buckets. */
   get bucketsMs(): readonly number[] {
     return this.#bucketsMs;
   }

@@ -1,4 +1,4 @@
-/** Summarises the cluster: whether it serves, how many more failures it survives, and what is wrong with which node. */
+/** Summarises the cluster's health: whether it is available, how many more failures it tolerates, and node problems. */
 import type { Member, Silence } from './cluster.ts';
 import { isLinked, type NodeReport } from './node-report.ts';
 import { bytes, duration, list, many } from './format.ts';
@@ -12,7 +12,7 @@ export type Tone = 'good' | 'warn' | 'bad';
 export interface Verdict {
   readonly tone: Tone;
   readonly headline: string;
-  /** The number of further node failures that the cluster survives now; null while it does not serve. */
+  /** How many more node failures the cluster can tolerate; null while the cluster is unavailable. */
   readonly spare: number | null;
   readonly leader: string | null;
   readonly term: number;
@@ -32,7 +32,7 @@ const BEGINNINGS = {
   locked: 'This page needs an access token with the right "observe"',
 } as const;
 
-/** Returns the verdict on the cluster. `silence` says why the page has no status at all yet, if that is so. */
+/** Returns the health summary of the cluster. If the page has not received any status yet, `silence` is the reason. */
 export function judge(members: readonly Member[], silence: Silence | null = null): Verdict {
   const leadership = leadershipIn(members);
   const { leader, term } = leadership;
@@ -60,7 +60,7 @@ export function judge(members: readonly Member[], silence: Silence | null = null
       spare: null,
       headline: 'Does not serve: the nodes are electing a leader',
     };
-  // Never negative: a cluster with a leader has a majority, even if the page counts fewer working nodes.
+  // Clamp at 0: a cluster with a leader has a majority, even if the page counts fewer healthy nodes.
   const spare = Math.max(0, able - majority);
   const refuses = members.some(({ report, id }) => id === leader && report?.refusesGrowth === true);
   if (refuses) {
@@ -88,7 +88,10 @@ function lackOfNodes(alive: number, majority: number, nodes: number): string {
   return `Does not serve: only ${alive} of ${nodes} nodes ${alive === 1 ? 'is' : 'are'} up, and ${majority} are needed`;
 }
 
-/** Returns the leader that is reported for the highest term, since an isolated former leader still names itself. */
+/**
+ * Returns the leader that the nodes report for the highest term. Reports from lower terms are ignored, because an
+ * isolated former leader still reports itself as the leader.
+ */
 function leadershipIn(members: readonly Member[]): { readonly leader: string | null; readonly term: number } {
   const reports = members.flatMap(({ condition, report }) =>
     condition === 'answers' && report !== null ? [report] : [],
@@ -104,8 +107,8 @@ function isAlive({ condition, linkedBy }: Member): boolean {
 }
 
 /**
- * Whether the member counts towards a quorum now: it serves, is caught up, and follows the leader. A member whose
- * status the page cannot read counts if it runs.
+ * Whether the member currently counts towards a quorum: it is serving, is caught up, and follows the leader. If the
+ * page cannot read the member's status, it is enough that the member is running.
  */
 function isAble(member: Member, leader: string | null): boolean {
   const { condition, report } = member;
@@ -113,7 +116,7 @@ function isAble(member: Member, leader: string | null): boolean {
   return report.phase === 'serving' && !report.isBehind && report.leader === leader;
 }
 
-/** Returns a note about a member that is joining or leaving. It is no warning, since the member has no vote. */
+/** Returns a note for a member that is joining or leaving. This is not a warning, because the member has no vote. */
 function changeOf({ id, role, condition }: Member): readonly Trouble[] {
   if (role !== 'learner') return [{ tone: 'note', node: id, text: 'is being removed from the cluster.' }];
   const how = condition === 'down' ? 'it does not answer' : 'it is fetching the data';
@@ -158,8 +161,8 @@ function lifeOf({ behind }: Member, report: NodeReport, leader: string | null): 
 }
 
 /**
- * Reports this node's broken connections, each only for the node with the lower id. Nodes that are not serving yet are
- * skipped, because they may not have connected so far.
+ * Returns a message that lists this node's broken connections. Only peers with a higher id are listed, so that each
+ * connection is reported once. Nodes that are not serving yet are skipped, because they may still be connecting.
  */
 function linksOf({ id }: Member, report: NodeReport, members: readonly Member[]): readonly string[] {
   const broken = members.filter(
@@ -179,7 +182,7 @@ function damageOf({ undecided, contested }: NodeReport): readonly string[] {
   return [...(undecided === '' ? [] : [`${undecided}.`]), ...(contested.length === 0 ? [] : [twice])];
 }
 
-/** The remaining validity at which a certificate is reported. */
+/** The page warns about a certificate that expires within this time. */
 const CERTIFICATE_MS = 30 * 24 * 3_600_000;
 
 function certificateOf(

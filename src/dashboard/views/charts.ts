@@ -6,7 +6,7 @@ import { count, milliseconds, roundUp } from '../data/format.ts';
 const HEIGHT = 130;
 /** The uPlot sync key. Charts with the same key share their cursor. */
 const CURSOR = 'past';
-/** While the cursor is outside the chart, the legend shows the average of this many latest data points. */
+/** While the cursor is outside the chart, the legend shows the average of the last `NOW_STEPS` data points. */
 const NOW_STEPS = 5;
 /** The range of the logarithmic latency axis, in milliseconds. */
 const LATENCY_MS = [1, 10_000] as const;
@@ -68,7 +68,7 @@ export class Charts {
     ] as const) {
       chart.batch(() => {
         chart.setData([seconds, ...lines.map((line) => [...line])], false);
-        // Reset the legend, because the data moves under a resting cursor and the shown values would be stale.
+        // Reset the legend. New data shifts the chart under a stationary cursor, so the legend would be stale.
         chart.setLegend({ idxs: [] }, false);
         chart.setScale('x', { min: secondsOf(shown.from), max: secondsOf(shown.to) });
       });
@@ -173,12 +173,12 @@ function clockOf(second: number): string {
   return new Date(1_000 * second).toLocaleTimeString();
 }
 
-/** Returns a function that reads a CSS colour variable on each use, since it changes between light and dark mode. */
+/** Returns a getter for a CSS colour variable. The value is not cached, because it changes with light and dark mode. */
 function colour(name: string): () => string {
   return () => getComputedStyle(document.documentElement).getPropertyValue(name);
 }
 
-/** Returns the width of the margin left of the time axis in pixels, from the CSS variable `--gutter`. */
+/** Returns the width of the charts' left margin in pixels, from the CSS variable `--gutter`. */
 function gutter(): number {
   const root = getComputedStyle(document.documentElement);
   return Number.parseFloat(root.getPropertyValue('--gutter')) * Number.parseFloat(root.fontSize);

@@ -1,4 +1,4 @@
-/** The part of the page that shows keys on request. */
+/** The panel in which the user browses keys by prefix and views their values. */
 import { keysPath, keysView, readKeys, valuePath, valueView } from './keys.ts';
 import type { Answer } from '../data/node-access.ts';
 import { paint } from './paint.ts';
@@ -11,7 +11,7 @@ export interface KeysPanelParts {
   readonly value: Element;
 }
 
-/** Sends a request to a node that answers. */
+/** Sends a GET request to a reachable node, and returns that node's id and its response. */
 export type Ask = (path: string) => Promise<{ readonly node: string; readonly answer: Answer }>;
 
 export function startKeysPanel({ form, prefix, keys, value }: KeysPanelParts, ask: Ask): void {

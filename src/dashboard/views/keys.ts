@@ -1,4 +1,4 @@
-/** Requests keys, reads the answer and displays it. Nothing here can write. */
+/** Builds the requests of the read-only key browser, and parses and renders their responses. */
 import { fieldsOf, listOf, numberOf, textOf } from '../data/json.ts';
 import { el, type Tree } from './tree.ts';
 import { bytes, count } from '../data/format.ts';
@@ -19,14 +19,14 @@ export interface KeyEntry {
   readonly version: number;
 }
 
-/** Returns the URL path that lists keys. It uses a `local` read, which is cheap and needs no majority. */
+/** Returns the URL path that lists keys. It requests a `local` read, which one node answers without a quorum. */
 export function keysPath(prefix: string): string {
   return `v1/kv/?level=local&keysOnly&limit=${KEYS_SHOWN}&prefix=${encodeURIComponent(prefix)}`;
 }
 
 /**
- * Returns the URL path that reads a key, as the first key with this prefix. The key is passed in the query, because
- * browsers normalize keys such as `a/../b` in the path of a URL.
+ * Returns the URL path that reads one key. The request is a prefix scan with a limit of 1, so that the key goes into
+ * the query string. In the path, browsers would normalize a key such as `a/../b`.
  */
 export function valuePath(escaped: string): string {
   return `v1/kv/?level=local&limit=1&prefix=${escaped}`;
@@ -81,7 +81,10 @@ export function keysView({ keys, hasMore }: KeyPage, node: string): readonly Tre
   ];
 }
 
-/** `escaped` names the key that was asked for. If that key is gone, the answer has the next one with this prefix. */
+/**
+ * Renders the value of the key `escaped`. The response comes from a prefix scan, so it contains a different key if the
+ * requested key was deleted; the view then says that the key no longer exists.
+ */
 export function valueView(json: unknown, node: string, escaped: string): readonly Tree[] {
   const [record] = listOf(fieldsOf(json)['records']);
   if (record === undefined || readKey(record).escaped !== escaped)

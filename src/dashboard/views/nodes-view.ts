@@ -49,7 +49,7 @@ function cell(label: string, ...children: readonly Tree[]): TreeElement {
   return el('td', { role: 'cell', 'data-label': label }, ...children);
 }
 
-/** Returns the uptime of a node that answers, or for how long a voter has been down; otherwise an empty string. */
+/** Returns the text for a node's uptime, or for a failed voter's downtime. Returns an empty string in other cases. */
 function sinceOf({ role, condition, since, report }: Member, now: number): string {
   if (condition === 'down') return role === 'voter' ? `for ${duration(now - since)}` : '';
   return condition === 'answers' && report !== null ? `up ${duration(report.uptimeMs)}` : '';

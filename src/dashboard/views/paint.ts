@@ -1,6 +1,6 @@
 /**
- * Updates the children of an element to match a tree. Elements that already match are not touched, so they keep focus
- * and selection.
+ * Updates the DOM to match a virtual element tree (tree.ts). Elements that already match are not touched, so they keep
+ * their focus and text selection.
  */
 import type { Tree, TreeElement } from './tree.ts';
 

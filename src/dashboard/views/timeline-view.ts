@@ -1,4 +1,4 @@
-/** Prepares the last minutes for display on one time axis: the leaders, the request rate and the latency. */
+/** Prepares the timeline of the last few minutes, which shows the leaders, the request rate and the latency. */
 import { loadIn } from '../data/load.ts';
 import type { Past } from '../data/past.ts';
 import type { Reign } from '../data/leader-periods.ts';
@@ -6,8 +6,8 @@ import { el, type Tree, type TreeElement } from './tree.ts';
 
 const STEPS = 150;
 /**
- * The time axis ends this long ago, because newer samples are incomplete: nodes report a second only when it is over,
- * and are polled once a second.
+ * The time axis ends this many milliseconds before now, because newer data is incomplete. A node reports each second's
+ * requests only after that second is over, and the page polls only once a second.
  */
 const LATE_MS = 3_000;
 
@@ -27,14 +27,14 @@ export function minutesShown(knownSince: number, now: number): number {
 
 type Values = readonly (number | null)[];
 
-/** The data of the charts. Times are milliseconds of the page's clock. */
+/** The data of the charts. Times are `performance.now()` times, in milliseconds. */
 export interface Timeline {
   readonly span: Span;
-  /** When each step ends. All lines have a value for each step; null if there is none. */
+  /** The end time of each time step. Each series in `rates` and `latencies` has one value, or null, for each step. */
   readonly times: readonly number[];
-  /** Two lines: reads per second and writes per second. */
+  /** Two series: reads per second and writes per second. */
   readonly rates: readonly Values[];
-  /** Two lines: the median latency and the 99th percentile, in milliseconds. */
+  /** Two series: the median latency and the 99th percentile, in milliseconds. */
   readonly latencies: readonly Values[];
   /** The times at which a new leader took over. */
   readonly changes: readonly number[];

@@ -1,4 +1,4 @@
-/** The content of a part of the page as data. Views return it, and `paint.ts` applies it to the document. */
+/** A minimal virtual DOM node. Views return these trees, and `paint.ts` applies them to the document. */
 export type Tree = TreeElement | string;
 
 export interface TreeElement {

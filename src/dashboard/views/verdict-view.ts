@@ -24,7 +24,7 @@ export function verdictView(
       el('p', { class: 'headline', role: 'status' }, headline),
       el('p', { class: 'leads' }, term === 0 ? '' : leads),
     ),
-    // Hidden from screen readers, because the table of nodes has the same information.
+    // Hide the node badges from screen readers, because the table of nodes has the same information.
     el('ul', { class: 'pips', 'aria-hidden': 'true' }, ...members.map((member) => pip(member, verdict))),
   ];
 }
@@ -32,7 +32,7 @@ export function verdictView(
 function pip({ id, role, condition }: Member, { leader, troubles }: Verdict): TreeElement {
   const isTroubled = troubles.some(({ node, tone }) => node === id && tone !== 'note');
   const isWorse = condition === 'answers' && isTroubled;
-  // Members without a vote get the style of `unknown`, which is paler.
+  // Non-voting members reuse the pale style of the condition `unknown`.
   const state = role === 'voter' ? condition : 'unknown';
   return el('li', { class: id === leader ? 'leader' : isWorse ? 'troubled' : state }, id);
 }
