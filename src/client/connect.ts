@@ -10,7 +10,7 @@ import type { Platform } from './requests/platform.ts';
 export async function connectOn(platform: Platform, url: string, options: ConnectOptions): Promise<Db> {
   const { timeoutMs, signal, lazy, tls, accessToken, ...engine } = connectOptions(options);
   const seeds = new Set(parseEndpoints(textOf(url)).map(formatEndpoint));
-  // A certificate or token may only be sent over TLS.
+  // Use TLS whenever a certificate or an access token is given, so that credentials are never sent in plain text.
   const isSafe = isSecure(url) || tls !== null || accessToken !== null;
   const credentials = isSafe ? { tls: tls ?? {}, token: accessToken } : null;
   const driver = new Driver(platform, { ...engine, seeds: [...seeds] }, credentials);

@@ -29,20 +29,21 @@ export type Status = EngineStatus;
 const NO_OPTIONS = {};
 
 /**
- * A client of a cluster, made by `connect`. Calls may overlap: those of one turn of the event loop are sent in one
- * frame. Every failure is a QuorateError that rejects a promise. The client emits no events.
+ * A client of a cluster, created by `connect`. Calls may run concurrently, and calls made in the same event-loop turn
+ * are batched into one frame. Every failure is reported by rejecting a promise with a QuorateError. The client emits no
+ * events.
  */
 export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   readonly #calls: Calls;
   readonly #tools: Tools;
   /** Grants, renews, inspects and revokes leases by id. For a lease that renews itself, use `db.lease`. */
   readonly leases: Leases;
-  /** Prefixes under which every write needs the token of a lock. */
+  /** Manages fenced key prefixes, under which every write must carry the current fencing token of a lock. */
   readonly fences: Fences;
   /** Lists and closes the sessions of all clients. */
   readonly sessions: Sessions;
 
-  /** Use `connect`. */
+  /** Internal: programs call `connect` instead. */
   constructor(driver: Driver, timeoutMs: number, who: string) {
     const calls = new Calls(driver, timeoutMs);
     super(calls, new View(() => driver.limits ?? NO_OPTIONS, PLAIN));
@@ -65,14 +66,17 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
     return { floor, revision: present };
   }
 
-  /** Returns a lease that is renewed until it is revoked. Keys that are put with it are deleted when it ends. */
+  /**
+   * Grants a lease that the SDK renews until it is revoked. When the lease expires or is revoked, the keys attached to
+   * it are deleted.
+   */
   async lease(options: GrantOptions): Promise<Lease> {
     return await this.leases.keep(options);
   }
 
   /**
-   * Waits for a lock and returns it. One program holds it at a time, and programs get it in the order in which they
-   * asked. It ends with `release`, or `ttlMs` after its holder has crashed:
+   * Acquires a lock and returns its handle. Waiting programs get the lock in the order in which they asked. The lock is
+   * held until `release` is called, or until `ttlMs` after the holder has crashed:
    *
    *   await using lock = await db.lock('jobs/nightly');
    *   await db.put('jobs/nightly/state', 'done', { fence: lock });
@@ -90,19 +94,19 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
     return await lockStatus(this.#tools, name, options);
   }
 
-  /** A leader election. This creates a handle and sends nothing yet. */
+  /** Returns a handle for the leader election with this name. Sends no request. */
   election(name: string): Election {
     return new Election(this.#tools, name);
   }
 
-  /** A lock that `permits` programs can hold at a time. All of them have to use the same number. */
+  /** Returns a lock that up to `permits` programs can hold at once. All programs must pass the same `permits`. */
   semaphore(name: string, permits: number): Semaphore {
     return new Semaphore(this.#tools, name, permits);
   }
 
   /**
-   * With `parties`: a barrier at which that many programs wait for each other. Without: a gate that is closed while any
-   * program holds it.
+   * With `parties`, returns a barrier at which that many programs wait for each other. Without `parties`, returns a
+   * gate at which programs wait while any program holds it closed.
    */
   barrier(name: string): Gate;
   barrier(name: string, parties: number): Barrier;
@@ -110,7 +114,7 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
     return parties === undefined ? new Gate(this.#tools, name) : new Barrier(this.#tools, name, parties);
   }
 
-  /** A queue that gives each item to one worker at a time. If a worker dies, the next one gets its item. */
+  /** Returns a work queue that gives each item to one worker at a time. If a worker dies, another gets its item. */
   queue(name: string): Queue {
     return new Queue(this.#tools, name);
   }
@@ -121,24 +125,25 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Finds out what became of a write that failed with outcome `unknown`. Takes the error or its `details.operation`. If
-   * the write was not applied by now, it never will be. Rejects with SESSION_EXPIRED or SEQUENCE_ACKNOWLEDGED if the
-   * cluster no longer knows.
+   * Looks up whether a write that failed with outcome `unknown` was applied. Pass the write's error, or the error's
+   * `details.operation`. If the answer is `not-applied`, the write can no longer take effect. Rejects with
+   * SESSION_EXPIRED or SEQUENCE_ACKNOWLEDGED if the cluster has already discarded the outcome.
    */
   async resolve(operation: QuorateError | string, options: CallOptions = NO_OPTIONS): Promise<ResolvedWrite> {
     checkNames('call', options);
     return await resolveWrite(this.#calls.driver, sequenceOf(operation), this.#calls.limits(options));
   }
 
-  /** Returns what this client knows of the cluster, without a request. */
+  /** Returns what this client knows about the cluster. Sends no request. */
   status(): Status {
     return this.#calls.driver.status();
   }
 
   /**
-   * Ends all connections. Open calls and scans reject with CLOSED; a write that was already sent has outcome `unknown`.
-   * Loops over watches, leaders and jobs end. Leases that this client renews end too, and with them its locks. Until it
-   * is closed, a client keeps its Node process running. Never rejects.
+   * Closes the client, and never rejects. A client keeps its Node.js process running until it is closed.
+   *
+   * Pending calls and scans reject with CLOSED; a write that was already sent has outcome `unknown`. Loops over
+   * watches, leaders and jobs finish. The leases that this client renews are revoked, which releases its locks.
    */
   async close(): Promise<void> {
     await this.leases.endAll();

@@ -1,4 +1,4 @@
-/** The SDK for browsers, with their WebSocket. */
+/** The SDK's entry point for browsers. It uses the browser's built-in WebSocket. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { QuorateError } from '../wire/errors.ts';
 import { connectOn } from './connect.ts';
@@ -10,9 +10,9 @@ import type { OpenSocket, Platform } from './requests/platform.ts';
 export * from './public-names.ts';
 
 /**
- * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves once a node has answered; the
- * others are connected meanwhile. Rejects with UNAVAILABLE if none answered within `timeoutMs`, and with
- * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all have refused.
+ * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves as soon as one node has answered,
+ * and connects to the other nodes in the background. Rejects with UNAVAILABLE if no node answers within `timeoutMs`.
+ * Rejects with UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have refused.
  *
  * The nodes must allow the origin of the page. A page that was loaded over HTTPS needs `quorates://` and a browser that
  * trusts the CA of the nodes.
@@ -24,7 +24,7 @@ export async function connect(url: string, options: ConnectOptions = {}): Promis
   return await connectOn(browser, url, options);
 }
 
-/** The part of the browser's class that is used here. */
+/** The subset of the browser's WebSocket class that this file uses. */
 declare class WebSocket {
   constructor(url: string, protocols: string[]);
   binaryType: 'arraybuffer' | 'blob';
@@ -38,7 +38,7 @@ declare class WebSocket {
   close(): void;
 }
 
-/** The WebSocket close code with which a node refuses credentials. A page cannot read the HTTP status 401. */
+/** The WebSocket close code with which a node refuses credentials. It replaces HTTP 401, which a page cannot read. */
 const UNAUTHORIZED = 3000;
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
@@ -62,7 +62,10 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   };
 };
 
-/** Whether `data` is an ArrayBuffer. Unlike `instanceof`, this works across realms, as in simulated browsers. */
+/**
+ * Whether `data` is an ArrayBuffer. Unlike `instanceof`, this also works for a buffer from another JavaScript realm,
+ * which occurs in simulated browsers.
+ */
 function isBuffer(data: unknown): data is ArrayBuffer {
   return Object.prototype.toString.call(data) === '[object ArrayBuffer]';
 }

@@ -1,4 +1,4 @@
-/** The SDK for Node, with the package `ws`. */
+/** The SDK's entry point for Node.js. It uses the `ws` package for WebSockets. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { tracingChannel } from 'node:diagnostics_channel';
 import type { Socket as TcpSocket } from 'node:net';
@@ -21,9 +21,10 @@ import { readTlsFolder } from './tls-folder.ts';
 export * from './public-names.ts';
 
 /**
- * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves once a node has answered; the
- * others are connected meanwhile. Rejects with UNAVAILABLE if none answered within `timeoutMs`, and with
- * UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all have refused. `quorates://` uses TLS.
+ * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. A `quorates://` URL enables TLS. Resolves
+ * as soon as one node has answered, and connects to the other nodes in the background. Rejects with UNAVAILABLE if no
+ * node answers within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all
+ * nodes have refused.
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
   // Read the certificate folder now, so that a wrong path is reported before any connection is attempted.
@@ -60,7 +61,7 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
     if (isBinary && isBytes(data)) events.frame(data);
     else events.malformed('a text frame');
   });
-  // Only record the error: `ws` always emits `close` afterwards, which reports it.
+  // Only record the error here. `ws` always emits `close` afterwards, and the `close` handler reports the error.
   socket.on('error', (error) => {
     const failure = tlsFailure(error, tls.ca !== undefined);
     end.because(failure?.message ?? messageOf(error), failure?.code);
@@ -69,15 +70,15 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
   return new NodeSocket(socket);
 };
 
-/** The meaning of HTTP statuses with which a node refuses a connection. */
+/** Maps the HTTP statuses with which a node refuses a connection to error codes. */
 const REFUSALS: Readonly<Record<number, ErrorCode>> = {
   401: 'UNAUTHENTICATED',
-  // The host name in the URL is not a name of the node.
+  // The node does not accept the host name in the URL as one of its own names.
   403: 'INVALID_ARGUMENT',
   426: 'PROTOCOL_MISMATCH',
 };
 
-/** The reason why a connection ended: the first one that was reported. */
+/** Records why a connection was closed. If several reasons are reported, the first is kept. */
 class End {
   reason = 'the connection was closed';
   code: ErrorCode = 'UNAVAILABLE';
@@ -96,11 +97,11 @@ function certificates(tls: string | TlsOptions): ClientOptions {
   return { ca, cert, key };
 }
 
-/** Timeout for the TCP handshake. TCP resends lost packets so late that a new attempt is faster than waiting. */
+/** Timeout for the TCP handshake. After this time, a new attempt is faster than waiting for TCP to retransmit. */
 const CONNECT_MS = 2_000;
 
 function endUnlessConnected(socket: TcpSocket): void {
-  // Check one event loop turn after the timeout: this process may have been too busy to notice the connection.
+  // After the timeout, wait one more event-loop turn: this process may have been too busy to notice the connection.
   const look = (): void =>
     void setImmediate(() => {
       if (socket.connecting) socket.destroy(new Error(`no connection within ${CONNECT_MS} ms`));
@@ -130,7 +131,10 @@ class NodeSocket implements Socket {
   }
 }
 
-/** Returns an error's message. For a host with several addresses, Node.js gives an AggregateError without a message. */
+/**
+ * Returns an error's message. If a host has several addresses, Node.js reports an AggregateError with no message of its
+ * own, so the messages of its inner errors are joined.
+ */
 function messageOf(error: Error): string {
   if (error instanceof AggregateError) {
     return error.errors.map((each) => (each instanceof Error ? each.message : String(each))).join(', ');

@@ -1,4 +1,4 @@
-/** The exports of the package on every platform. `connect` is exported by the index files. */
+/** The package's exports that are the same on all platforms. `index.ts` and `index.browser.ts` add `connect`. */
 export { QuorateError } from '../wire/errors.ts';
 export type { ErrorCode, ErrorDetails, Outcome } from '../wire/errors.ts';
 export type { ReadLevel, TopologyMember, WatchFilter } from '../wire/messages/client-protocol.ts';

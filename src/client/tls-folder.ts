@@ -1,4 +1,4 @@
-/** Reads the certificates in a folder that `quorate certs` made. Only for Node. */
+/** Reads the certificates from a folder created by `quorate certs`. Works only in Node.js. */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { TLS_FILES } from '../wire/defaults.ts';
@@ -6,8 +6,8 @@ import { QuorateError } from '../wire/errors.ts';
 import type { TlsOptions } from './arguments/options.ts';
 
 /**
- * Reads the CA, certificate and key from a folder; throws INVALID_ARGUMENT if it cannot. Certificate and key may both
- * be absent, as for a client with an access token.
+ * Reads the CA, the client certificate and its key from a folder; throws INVALID_ARGUMENT if it cannot. The client
+ * certificate and key may both be absent, because a client with an access token needs neither.
  */
 export function readTlsFolder(folder: string): TlsOptions {
   const ca = textOf(folder, TLS_FILES.ca);

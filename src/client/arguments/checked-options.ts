@@ -1,6 +1,6 @@
 /**
- * Checks options. A misspelt or undefined condition must not turn a guarded write into an unguarded one. So unknown
- * names are refused, and a condition that is named must have a value.
+ * Validates the options of SDK calls. Unknown option names are refused, and so are conditions with the value
+ * `undefined`. Without these checks, a typo could turn a conditional write into an unconditional write.
  */
 import type {
   Condition,
@@ -29,7 +29,7 @@ import type {
 const CALL = ['timeoutMs', 'signal'] as const;
 const READ = [...CALL, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
 
-/** Options of a put, also as a step of a transaction. */
+/** The option names that `put` and a transaction's put step have in common. */
 export const PUT = [
   'ifAbsent',
   'ifPresent',
@@ -85,14 +85,14 @@ export function checkNames(kind: keyof typeof NAMES, options: object): void {
   }
 }
 
-/** Throws unless `options` is an object. `kind` selects the option names for the error message; null lists none. */
+/** Throws unless `options` is an object. The error message lists the option names of `kind`, unless `kind` is null. */
 function checkIsObject(options: unknown, kind: keyof typeof NAMES | null): void {
   if (typeof options === 'object' && options !== null) return;
   const like = kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...NAMES[kind]].join(', ')}`;
   throw invalid(`options are an object ${like}, not ${shown(options)}`);
 }
 
-/** Checks the field names of a transaction and its parts. */
+/** Throws unless `given` is an object whose field names are all in `fields`. `what` names it in the error message. */
 export function checkFields(what: string, given: object, fields: readonly string[]): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw invalid(`${what} is an object, not ${shown(given)}`);
@@ -120,7 +120,10 @@ export function listOf<T>(name: string, list: readonly T[]): readonly T[] {
   throw invalid(`${name} is a list, not ${shown(list)}`);
 }
 
-/** Formats a value for an error message, so that 5, 5n and "5" differ. Never throws, even if there is no `toString`. */
+/**
+ * Formats a value for an error message, so that 5, 5n and "5" look different. Never throws, even for an object without
+ * a `toString` method.
+ */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'bigint') return `${value}n`;
@@ -170,7 +173,7 @@ export function connectOptions(options: ConnectOptions): CheckedConnectOptions {
   };
 }
 
-/** Checks the `tls` option. It is not copied, because its getters may later return renewed certificates. */
+/** Validates the `tls` option. The object is not copied, because its getters may later return renewed certificates. */
 function tlsOf(tls: string | TlsOptions | undefined): string | TlsOptions | null {
   if (tls === undefined) return null;
   if (typeof tls === 'string') return tls;

@@ -1,20 +1,23 @@
-/** Converts the values of a program to bytes and back. */
+/** Codecs, which convert a program's values to the bytes that are stored, and back. */
 import { QuorateError } from '../../wire/errors.ts';
 import type { Value } from './values.ts';
 import { strictDecoder } from '../../wire/bytes/text-coders.ts';
 
 /** Converts values to bytes and back. `In` is the type that writes accept, `Out` the type of `entry.value`. */
 export interface Codec<In, Out = In> {
-  /** If this throws, the call rejects with INVALID_ARGUMENT and the error as `cause`. Nothing is written. */
+  /**
+   * Encodes a value. If it throws, nothing is written, and the call rejects with INVALID_ARGUMENT and the error as
+   * `cause`.
+   */
   encode(value: In): Value;
-  /** If this throws, reading `entry.value` throws VALUE_INVALID with the error as `cause`. */
+  /** Decodes stored bytes. If it throws, reading `entry.value` throws VALUE_INVALID with the error as `cause`. */
   decode(bytes: Uint8Array): Out;
 }
 
-/** No conversion: text or bytes in, bytes out. */
+/** The default codec, which converts nothing: writes accept text or bytes, and reads return bytes. */
 export const PLAIN: Codec<Value, Uint8Array> = { encode: (value) => value, decode: (bytes) => bytes };
 
-/** Throws if `codec` is not a codec. This catches `json` in place of `json()` before the first value is encoded. */
+/** Throws if `codec` is not a codec. This reports early the common mistake of passing `json` instead of `json()`. */
 export function checkedCodec<In, Out>(codec: Codec<In, Out>): Codec<In, Out> {
   if (isCodec(codec)) return codec;
   throw new QuorateError('INVALID_ARGUMENT', 'a codec needs encode and decode: use json()');
@@ -29,7 +32,10 @@ export function withoutMark(text: string): string {
   return text.replace(/^\uFEFF/u, '');
 }
 
-/** Stores values as JSON: `db.withCodec(json<Settings>())`. The type is not checked. */
+/**
+ * Returns a codec that stores values as JSON: `db.withCodec(json<Settings>())`. Decoded values are not validated
+ * against `T`.
+ */
 export function json<T>(): Codec<T> {
   return {
     encode: (value) => {

@@ -14,26 +14,27 @@ export interface EntryJson {
 }
 
 /**
- * A record as it was at the revision at which it was read. It has a copy of its bytes and keeps no larger buffer in
- * memory.
+ * A key with its value and metadata, as returned by a read. An entry copies its bytes, so that it does not keep the
+ * whole network frame in memory.
  */
 export class Entry<Out = Uint8Array> {
   /**
-   * The key as text. In a key that is not UTF-8, a lone surrogate (U+DC80 to U+DCFF) stands for each invalid byte;
-   * every method accepts this text for the same key. `keyBytes` has the exact bytes. In a namespace both are without
-   * its prefix.
+   * The key as text; `keyBytes` has its exact bytes. Both omit the prefix of the namespace, if there is one.
+   *
+   * If the key is not valid UTF-8, each invalid byte appears as a lone surrogate (U+DC80 to U+DCFF). All SDK methods
+   * convert such text back to the original bytes.
    */
   readonly key: string;
   readonly keyBytes: Uint8Array;
-  /** The stored value. Empty if only keys were asked for. */
+  /** The stored value. Empty if the entry comes from a scan with `keysOnly`. */
   readonly valueBytes: Uint8Array;
-  /** The revision that created the key. After a delete, the next put creates it again. */
+  /** The revision that created the key. A key that is deleted and put again gets a new `createRevision`. */
   readonly createRevision: number;
-  /** The revision of the last put, for `ifRevision`. */
+  /** The revision of the key's last put. Pass it as the `ifRevision` option for a compare-and-swap. */
   readonly modRevision: number;
   /** Number of puts since the key was created; the first is 1. */
   readonly version: number;
-  /** The lease that the key belongs to; 0n without one. */
+  /** The id of the lease that the key is attached to; 0n if there is none. */
   readonly lease: bigint;
   readonly #codec: Codec<never, Out>;
   #decoded: { readonly value: Out } | null = null;
@@ -50,15 +51,15 @@ export class Entry<Out = Uint8Array> {
   }
 
   /**
-   * The value as the codec decodes it, or its bytes without a codec. Decoded when it is first read, so that one invalid
-   * value does not end a scan or a watch. Throws VALUE_INVALID with the name of the key.
+   * The value, decoded by the codec; the raw bytes if no codec is set. Throws VALUE_INVALID if decoding fails. The
+   * value is decoded on first access, so that one invalid value does not fail a whole scan or watch.
    */
   get value(): Out {
     this.#decoded ??= { value: this.#decode() };
     return this.#decoded.value;
   }
 
-  /** The value as UTF-8. */
+  /** Returns the value decoded as UTF-8 text. */
   text(): string {
     return lenientDecoder.decode(this.valueBytes);
   }
@@ -70,8 +71,8 @@ export class Entry<Out = Uint8Array> {
   }
 
   /**
-   * Returns the form for `JSON.stringify`: the value as text, or as `{ b64: … }` if it is not UTF-8, and the lease id
-   * as a decimal string. The HTTP API and the command line use the same form.
+   * Returns the object that `JSON.stringify` serializes. The value becomes text, or `{ b64: … }` if it is not UTF-8.
+   * The lease id becomes a decimal string. The HTTP API and the command line use the same format.
    */
   toJSON(): EntryJson {
     const { key, createRevision, modRevision, version, lease } = this;

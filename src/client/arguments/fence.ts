@@ -1,4 +1,7 @@
-/** Fences: what a program sends with a write to prove that it still holds a lock. */
+/**
+ * Converts the `fence` option to its wire form. A fence names a lock and a fencing token. A program sends it with a
+ * write to prove that the program still holds the lock.
+ */
 import type { Fence } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { lineOf, ticketKey } from '../../wire/keys/ticket-prefixes.ts';
@@ -7,7 +10,8 @@ import { keyBytes, keyText } from './keys.ts';
 import type { FenceChoice, Grant, Line } from './options.ts';
 
 /**
- * If `write` fails with FENCED, adds the key of the fence's ticket to the message: a program may hold several locks.
+ * If `write` fails with FENCED (a stale fencing token), adds the lock's key and the token to the error message. A
+ * program that holds several locks can then tell which lock it has lost.
  */
 export function withTicketNamed<T>(fence: Fence | undefined, write: Promise<T>): Promise<T> {
   if (fence === undefined) return write;

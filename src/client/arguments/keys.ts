@@ -13,13 +13,13 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encoder, strictDecoder } from '../../wire/bytes/text-coders.ts';
 
-/** A string is stored as UTF-8. */
+/** A key, as text or bytes. Text is stored as UTF-8. */
 export type Key = string | Uint8Array;
 
-/** The longest key that an operation can hold, whatever the limit of a node is. */
+/** The longest key that the wire format can encode, in bytes. It applies in addition to the node's own limit. */
 const KEY_BYTES_FORMAT_MAX = 0xffff;
 
-/** Up to this many characters, a loop encodes ASCII text faster than TextEncoder. */
+/** Maximum length of a key that is encoded by a plain loop. Up to this length, the loop is faster than TextEncoder. */
 const SHORT = 64;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const ESCAPES = 0xdc00;
@@ -35,7 +35,7 @@ export function keyBytes(key: Key, bytesMax: number | undefined, prefix = NO_PRE
   return bytes;
 }
 
-/** Like `keyBytes`, but for the start or end of a range, which may be empty. */
+/** Returns the bytes of a range's start or end. Works like `keyBytes`, except that the result may be empty. */
 export function boundBytes(
   key: Key,
   bytesMax: number = KEY_BYTES_FORMAT_MAX,
@@ -135,7 +135,7 @@ function validLengthAt(bytes: Uint8Array, at: number): number {
   }
 }
 
-/** Compares keys in the order of the store: byte by byte, the shorter one first. */
+/** Compares keys byte by byte, as the store does. A key sorts before all longer keys that begin with it. */
 export function compareKeys(a: Uint8Array, b: Uint8Array): number {
   const common = Math.min(a.length, b.length);
   for (let at = 0; at < common; at += 1) {

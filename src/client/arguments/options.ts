@@ -12,8 +12,8 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Stops waiting for the call, which rejects with ABORTED and the signal's reason as `cause`. Nothing is undone: a
-   * write that was sent has outcome `unknown`, so it may have been applied, or may still be.
+   * Aborts the call, which then rejects with ABORTED and the signal's reason as `cause`. Aborting does not undo a
+   * write. If the write was already sent, the error has outcome `unknown`: the write may still take effect.
    *
    * @default none
    */
@@ -22,9 +22,11 @@ export interface CallOptions {
 
 export interface ReadOptions extends CallOptions {
   /**
-   * - `linearizable`: returns every write acknowledged before the read began, from any node.
-   * - `bounded`: at most `maxStalenessMs` old, from any node that can prove it; else rejects with TOO_STALE.
-   * - `local`: the state of one node, of unknown age. Works without a majority.
+   * The consistency level of the read.
+   *
+   * - `linearizable`: the read sees every write that was acknowledged before the read began.
+   * - `bounded`: the state is at most `maxStalenessMs` old. Rejects with TOO_STALE if the node cannot prove that.
+   * - `local`: the read sees the state of one node, which may be arbitrarily old. Works without a quorum.
    *
    * @default 'linearizable'
    */
@@ -39,17 +41,18 @@ export interface ReadOptions extends CallOptions {
   readonly maxStalenessMs?: number | undefined;
 
   /**
-   * Waits until the node has this revision. With the `revision` of a write, a `local` read returns that write.
+   * Makes the node wait until it has applied this revision before it answers. Pass the `revision` of a write to make
+   * sure that a `local` read sees that write.
    *
    * @default 0
    */
   readonly minRevision?: number | undefined;
 
   /**
-   * Reads the state right after this revision. Rejects with COMPACTED if it is no longer in the history, and with
+   * Reads the store as it was at this revision. Rejects with COMPACTED if the revision was compacted, and with
    * FUTURE_REVISION if it does not exist yet.
    *
-   * @default the present
+   * @default the current revision
    */
   readonly atRevision?: number | undefined;
 }
@@ -62,13 +65,15 @@ export interface KeyConditions {
   readonly ifVersion?: number;
 }
 
-/** The lease of the key after the put. Without an option, the key belongs to no lease. */
+/**
+ * Options that attach the key of a put to a lease. If neither option is set, the put leaves the key without a lease.
+ */
 export interface LeaseChoice {
-  /** A lease, or its id. The key is deleted when the lease ends. Passing `undefined` is an error. */
+  /** A lease, or its id. The key is deleted when the lease expires or is revoked. Passing `undefined` is an error. */
   readonly lease?: bigint | { readonly id: bigint };
 
   /**
-   * Leaves the key on its present lease.
+   * Keeps the key attached to its current lease.
    *
    * @default false
    */
@@ -76,11 +81,11 @@ export interface LeaseChoice {
 }
 
 export interface GrantOptions extends CallOptions {
-  /** How long the lease lives without being renewed, in whole milliseconds; at least 100. */
+  /** The lease's time to live in whole milliseconds, at least 100. The lease expires unless it is renewed in time. */
   readonly ttlMs: number;
 
   /**
-   * The id of the lease. Rejects with LEASE_EXISTS if there is one with this id.
+   * The id for the new lease. The call rejects with LEASE_EXISTS if a lease with this id already exists.
    *
    * @default chosen by the cluster
    */
@@ -88,20 +93,23 @@ export interface GrantOptions extends CallOptions {
 }
 
 /**
- * Names a line of waiting programs: a lock or an election by its name, or any line by the key prefix of its tickets.
+ * Identifies a lock or an election, either by its name or by `line`. `line` is the common prefix of the keys that the
+ * holder and the waiting programs have created, such as `~lock/jobs/nightly#`.
  */
 export type Line = { readonly lock: string } | { readonly election: string } | { readonly line: Key };
 
 /**
- * A lock or an election together with a fencing token. The handles that `db.lock` and `campaign` return are Grants.
- * Another process can build a Grant from a handle's `line` and `token`.
+ * Proof of holding a lock or leading an election: the name of the lock or election, and a fencing token. The handles
+ * that `db.lock` and `campaign` return are Grants. Another process can build a Grant from a handle's `line` and `token`
+ * properties.
  */
 export type Grant = Line & { readonly token: number };
 
 export interface FenceChoice {
   /**
-   * The write takes effect only while this grant's token is that of the lock's current holder. Otherwise it rejects
-   * with FENCED, and `details.current` is the holder's token. Passing `undefined` is an error.
+   * Makes the write conditional on holding a lock: pass the handle that `db.lock` returned. If the handle's fencing
+   * token is stale, the write rejects with FENCED, and `details.current` is the token of the current holder. Passing
+   * `undefined` is an error.
    */
   readonly fence?: Grant;
 }
@@ -110,8 +118,8 @@ export interface IncrementOptions extends CallOptions, FenceChoice {}
 
 export interface TicketChoice {
   /**
-   * Appends the revision of the put to the key, as 16 digits. So the keys under one prefix sort in the order of
-   * arrival. Cannot be combined with conditions.
+   * Appends the revision of the put to the key, as 16 digits, like a sequential node in ZooKeeper. Keys with the same
+   * prefix then sort in the order of their creation. Cannot be combined with conditions such as `ifAbsent`.
    *
    * @default false
    */
@@ -158,17 +166,18 @@ export interface DeleteOptions extends CallOptions, KeyConditions, FenceChoice {
   readonly returnPrevious?: boolean | undefined;
 }
 
-/** Options of `transact`. `timeoutMs` applies to all attempts together, and `fence` to every write. */
+/** Options of `transact`. `timeoutMs` covers all attempts together. `fence` is checked for every write. */
 export interface TransactOptions extends CallOptions, FenceChoice {
   /**
-   * The greatest number of times that the function runs. If the last run conflicts too, the call rejects with CONFLICT.
+   * Maximum number of times that `transact` runs the function. If every run conflicts with other writes, the call
+   * rejects with CONFLICT.
    *
    * @default 16
    */
   readonly attemptsMax?: number | undefined;
 }
 
-/** Selects records by their revisions. The bounds are included. */
+/** Filters records by their `modRevision` and `createRevision`. All bounds are inclusive. */
 export interface RevisionBounds {
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
@@ -181,7 +190,7 @@ export interface CountOptions extends ReadOptions, RevisionBounds {}
 /** Options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
 export interface ScanOptions extends ReadOptions, RevisionBounds {
   /**
-   * The largest number of entries, at least 1.
+   * Maximum number of entries to return; at least 1.
    *
    * @default no limit
    */
@@ -195,51 +204,52 @@ export interface ScanOptions extends ReadOptions, RevisionBounds {
   readonly reverse?: boolean | undefined;
 
   /**
-   * Leaves the values out.
+   * Returns the entries without their values.
    *
    * @default false
    */
   readonly keysOnly?: boolean | undefined;
 }
 
-/** Certificates in PEM. Read again for each connection, so a getter can return renewed ones. */
+/** Certificates in PEM format. The fields are read for each new connection, so getters can supply renewed ones. */
 export interface TlsOptions {
   /**
-   * The CA that signed the certificates of the nodes: `ca.crt` of `quorate certs`.
+   * The certificate of the CA that signed the nodes' certificates. `quorate certs` writes it to `ca.crt`.
    *
    * @default the CAs that Node trusts
    */
   readonly ca?: string | undefined;
-  /** The certificate of this program and its key. */
+  /** The client certificate of this program. `key` is its private key. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
 
 export interface ConnectOptions {
   /**
-   * Enables TLS, as `quorates://` does. Either the path of a folder that `quorate certs` made, or the certificates
-   * themselves. Not allowed in browsers, which use their own certificate store.
+   * Enables TLS, as a `quorates://` URL does. The value is either the path of a folder created by `quorate certs`, or
+   * the certificates themselves. Not allowed in browsers, which use their own certificate store.
    *
    * @default none
    */
   readonly tls?: string | TlsOptions | undefined;
 
   /**
-   * Identifies this program, in place of a certificate. Made by `quorate access-token`, and only sent over TLS.
+   * A token that authenticates this program instead of a client certificate. `quorate access-token` creates it. Setting
+   * a token enables TLS.
    *
    * @default none
    */
   readonly accessToken?: string | undefined;
 
   /**
-   * The timeout of all calls that do not set their own, and of `connect`.
+   * The timeout of `connect`, and the default timeout of all later calls, in milliseconds.
    *
    * @default 5_000
    */
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Aborts connecting. It has no effect on an open connection.
+   * Aborts the `connect` call. The signal has no effect after `connect` has resolved.
    *
    * @default none
    */
@@ -253,31 +263,32 @@ export interface ConnectOptions {
   readonly lazy?: boolean | undefined;
 
   /**
-   * Also connects to members that the URL does not name, and sends requests to the leader. Without it, a URL with one
-   * node sends everything to that node.
+   * If true, the client also connects to cluster members that are not in the URL, so that it can send requests directly
+   * to the leader. If false, the client uses only the nodes in the URL.
    *
    * @default true
    */
   readonly discover?: boolean | undefined;
 
   /**
-   * Repeats requests that can be repeated safely: reads, writes in a session, and other writes that no node can still
-   * apply.
+   * If true, the client retries failed requests where that is safe. It retries reads, writes in a session (the cluster
+   * deduplicates them), and writes that a node has refused without applying them.
    *
    * @default true
    */
   readonly retry?: boolean | undefined;
 
   /**
-   * Puts writes into a session, so that each takes effect exactly once and `resolve` can tell its outcome. Without it,
-   * a write whose connection breaks has outcome `unknown`.
+   * If true, writes are sent in a client session, in which the cluster deduplicates them. Each write then takes effect
+   * exactly once, and `db.resolve` can look up its outcome. If false, a write fails with outcome `unknown` when its
+   * connection breaks.
    *
    * @default true
    */
   readonly sessions?: boolean | undefined;
 
   /**
-   * The id of the cluster. Any other one is refused with WRONG_CLUSTER.
+   * The expected cluster id. Nodes of any other cluster are refused with WRONG_CLUSTER.
    *
    * @default the cluster of the first node that answers
    */

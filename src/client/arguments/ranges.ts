@@ -7,16 +7,16 @@ import { boundBytes, keyBytes } from './keys.ts';
 import type { Key } from './keys.ts';
 
 /**
- * A range of keys: all that begin with `prefix` (`''` for all keys), or from `start` up to but not including `end`.
- * Without `end`, to the last key.
+ * A range of keys. `{ prefix }` selects all keys with that prefix (`''` selects every key). `{ start, end }` selects
+ * the keys from `start` (inclusive) to `end` (exclusive). Without `end`, the range has no upper bound.
  */
 export type Range = { readonly prefix: Key } | { readonly start: Key; readonly end?: Key | undefined };
 
 const FORMS = 'a range is { prefix } or { start, end }';
 
 /**
- * Converts a range to bytes, inside the namespace `prefix`. Unknown fields are refused, because a misspelt field must
- * not select all keys.
+ * Converts a range to its wire form, and prepends the namespace's `prefix` to its bounds. Unknown fields are refused,
+ * so that a misspelt field cannot select all keys.
  */
 export function toKeyRange(range: Range, keyBytesMax: number | undefined, prefix?: Uint8Array): KeyRange {
   if (typeof range !== 'object' || range === null) throw invalid(`${FORMS}, not ${shown(range)}`);
@@ -33,14 +33,14 @@ export function toKeyRange(range: Range, keyBytesMax: number | undefined, prefix
   return { start, end: endOf(range.end ?? '', keyBytesMax, prefix) };
 }
 
-/** Returns the end bound of a range. An empty `end` means up to the last key of the store, or of the namespace. */
+/** Returns the upper bound of a range. An empty `end` extends the range to the end of the namespace or store. */
 function endOf(end: Key, keyBytesMax: number | undefined, prefix: Uint8Array | undefined): Uint8Array {
   const isLast = boundBytes(end, keyBytesMax).length === 0;
   if (!isLast || prefix === undefined) return boundBytes(end, keyBytesMax, prefix);
   return prefixRange(prefix).end ?? prefix;
 }
 
-/** Converts a single key or a range. */
+/** Converts a single key or a range to a `KeyRange`. For a single key, `end` is null. */
 export function toTarget(
   target: Key | Range,
   keyBytesMax: number | undefined,

@@ -2,10 +2,13 @@ import { isBytes } from '../../wire/bytes/is-bytes.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { encoder } from '../../wire/bytes/text-coders.ts';
 
-/** A string is stored as UTF-8. A lone surrogate, which UTF-8 cannot express, becomes U+FFFD. */
+/** A value, as text or bytes. Text is stored as UTF-8, in which a lone surrogate is replaced with U+FFFD. */
 export type Value = string | Uint8Array;
 
-/** Returns the bytes of a value and checks their size. They are not copied: the request is encoded synchronously. */
+/**
+ * Returns the bytes of a value, and throws if there are more than `bytesMax`. A Uint8Array is not copied, because the
+ * request is encoded before the program can modify the array.
+ */
 export function valueBytes(value: Value, bytesMax: number | undefined): Uint8Array {
   const bytes = typeof value === 'string' ? encoder.encode(value) : checked(value);
   if (bytesMax === undefined || bytes.length <= bytesMax) return bytes;

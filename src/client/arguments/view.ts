@@ -11,7 +11,10 @@ import type { Range } from './ranges.ts';
 import { valueBytes } from './values.ts';
 import type { Value } from './values.ts';
 
-/** The limits of the node. Undefined until the node has reported them; until then only the node checks sizes. */
+/**
+ * The size limits that the nodes report. The fields are undefined before the first connection, and the client then
+ * leaves these checks to the node.
+ */
 export interface SizeLimits {
   readonly keyBytesMax?: number | undefined;
   readonly valueBytesMax?: number | undefined;
@@ -68,7 +71,7 @@ export class View<In, Out> {
     return new Entry(record, this.#prefix?.length ?? 0, this.#codec);
   }
 
-  /** Returns undefined if the record is absent. */
+  /** Converts a record to an `Entry`. Returns undefined if there is no record. */
   entryOrNone(record: KvRecord | null | undefined): Entry<Out> | undefined {
     return record === null || record === undefined ? undefined : this.entry(record);
   }

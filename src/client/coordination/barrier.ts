@@ -5,20 +5,20 @@ import { lineText, ticketText } from './line.ts';
 import { WaitDeadline, type WaitOptions } from './wait-deadline.ts';
 
 /**
- * A gate that is closed while any program holds it: `await using closed = await gate.hold()` in one program, `await
- * gate.wait()` in others.
+ * A gate at which programs wait while any program holds it closed. One program closes it with
+ * `await using closed = await gate.hold()`, and other programs call `await gate.wait()`.
  */
 export class Gate {
   readonly #tools: Tools;
   readonly #line: string;
 
-  /** Use `db.barrier(name)`. */
+  /** Internal: programs call `db.barrier(name)` instead. */
   constructor(tools: Tools, name: string) {
     this.#tools = tools;
     this.#line = lineText('barrier', name);
   }
 
-  /** Closes the gate. Several programs can hold it at the same time. */
+  /** Closes the gate until the returned handle is released. Several programs can hold the gate at the same time. */
   async hold(options: HoldOptions = {}): Promise<Hold> {
     return await attempted(this.#tools, this.#line, options, async ({ lease, patience, who }) => {
       const ticket = { ticket: true, lease, ...patience.limits() } as const;
@@ -44,15 +44,15 @@ export class Gate {
 }
 
 /**
- * A place where `parties` programs wait for each other: `await db.barrier('start', 3).wait()` resolves for all three
- * when the third one has arrived. The next three can use it again.
+ * A barrier at which `parties` programs wait for each other. For example, `await db.barrier('start', 3).wait()`
+ * resolves in three programs as soon as the third has called it. The next three programs can then reuse the barrier.
  */
 export class Barrier {
   readonly #tools: Tools;
   readonly #line: string;
   readonly #parties: number;
 
-  /** Use `db.barrier(name, parties)`. */
+  /** Internal: programs call `db.barrier(name, parties)` instead. */
   constructor(tools: Tools, name: string, parties: number) {
     this.#tools = tools;
     this.#line = lineText('barrier', name);
@@ -70,12 +70,12 @@ export class Barrier {
       const mine = ticketText(this.#line, revision);
       try {
         await this.#ticketGone(mine, attempt);
-        // `revoke` fails if the lease has ended. The ticket then vanished with the lease, not because the barrier
-        // opened.
+        // This program's ticket (its key at the barrier) is gone: either the barrier opened or the lease expired.
+        // `revoke` tells the two cases apart, because it throws if the lease has expired.
         await lease.revoke();
       } catch (error) {
-        // Ignore the error if the barrier did open for this program: the other parties have left, so a retry would
-        // hang.
+        // The barrier may have opened for this program despite the error. In that case, report success: the other
+        // parties have moved on, so a retry would wait for them in vain.
         if (!(await this.#wasLetThrough(mine, revision, attempt))) throw error;
       }
     });
@@ -92,8 +92,9 @@ export class Barrier {
         await patience.change({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
         continue;
       }
-      // All parties have arrived: open the barrier by deleting their tickets in one revision, unless a ticket has
-      // vanished meanwhile. A transaction has a limited number of comparisons, so only the oldest tickets are checked.
+      // All parties have arrived. Open the barrier by deleting their tickets (one key per party) in one transaction,
+      // provided that the tickets still exist. Only the oldest tickets are checked, because a transaction allows a
+      // limited number of comparisons.
       const here = tickets.slice(0, TXN_OPERATIONS_MAX);
       const when = here.map((key) => ({ key, operator: '>', version: 0 }) as const);
       const pass = { when, do: [{ delete: { start: this.#line, end: `${last}\0` } }] } as const;
@@ -101,12 +102,15 @@ export class Barrier {
     }
   }
 
-  /** Whether the barrier opened for the ticket `mine`. Also returns false if that cannot be determined in time. */
+  /**
+   * Whether the barrier opened for this program, whose key at the barrier is `mine` and was created at revision
+   * `taken`. Returns false if the answer cannot be found in time.
+   */
   async #wasLetThrough(mine: string, taken: number, { lease, patience }: Attempt): Promise<boolean> {
     const limits = patience.lastLook();
     let through = false;
     const look = async (): Promise<void> => {
-      // Ending the lease deletes the ticket, so the barrier can no longer open for this program afterwards.
+      // Revoke the lease first. That deletes this program's key, so the barrier cannot open for it after the check.
       await lease.end();
       through = await this.#wentWithOthers(mine, taken, limits);
     };
@@ -118,8 +122,8 @@ export class Barrier {
   }
 
   /**
-   * Whether the ticket was deleted in the same revision as other tickets. That means that the barrier opened, because
-   * the end of a lease deletes only one ticket.
+   * Whether `ticket`, this program's key at the barrier, was deleted in the same revision as the keys of other parties.
+   * If so, the barrier opened, because an expired or revoked lease deletes only one of these keys.
    */
   async #wentWithOthers(ticket: string, taken: number, limits: CallLimits): Promise<boolean> {
     const { store, calls } = this.#tools;
@@ -137,13 +141,13 @@ export class Barrier {
     try {
       await calls.awaited(find(), limits);
     } finally {
-      // Closed by hand, because the helper code that compilers emit for `await using` is as large as this file.
+      // `await using` is avoided here, because compilers emit helper code for it that is as large as this file.
       deletions.close();
     }
     return together >= Math.min(2, this.#parties);
   }
 
-  /** Returns the oldest tickets, up to the number of parties. */
+  /** Returns the keys of the programs that wait at the barrier, oldest first. Returns at most `parties` keys. */
   async #tickets(limits: CallLimits): Promise<readonly string[]> {
     const range = { prefix: this.#line };
     const terms = { limit: this.#parties, keysOnly: true, ...limits };

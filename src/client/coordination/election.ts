@@ -8,21 +8,24 @@ import { Hold, attempted, type Held, type HoldOptions, type Tools } from './hold
 import { lineText, ticketText, turn } from './line.ts';
 
 /**
- * A leader election: `await using leadership = await db.election('primary').campaign('10.0.0.1')`. A leader is returned
- * as an Entry, whose value is the value that the leader published and whose `createRevision` is its fencing token.
+ * A leader election among client programs:
+ * `await using leadership = await db.election('primary').campaign('10.0.0.1')`. `leader` and `observe` return the
+ * leader as an Entry. The Entry's value is what the leader has published, and its `createRevision` is the leader's
+ * fencing token.
  */
 export class Election {
   readonly #tools: Tools;
   readonly #line: string;
 
-  /** Use `db.election`. */
+  /** Internal: programs call `db.election` instead. */
   constructor(tools: Tools, name: string) {
     this.#tools = tools;
     this.#line = lineText('election', name);
   }
 
   /**
-   * Waits until this program leads. Candidates lead in order of arrival. Observers see `value` as the leader's value.
+   * Waits until this program is the leader, and publishes `value` to observers. Candidates become leader in the order
+   * in which they called `campaign`.
    */
   async campaign(value: Value, options: Omit<HoldOptions, 'who'> = {}): Promise<Leadership> {
     checkNames('campaign', options);
@@ -33,7 +36,7 @@ export class Election {
     });
   }
 
-  /** Returns the present leader; undefined if there is none. */
+  /** Returns the current leader; undefined if there is none. */
   async leader(options: ReadOptions = {}): Promise<Entry | undefined> {
     checkNames('read', options);
     const first = this.#tools.store.scan({ prefix: this.#line }, { ...options, limit: 1 });
@@ -42,14 +45,14 @@ export class Election {
   }
 
   /**
-   * Iterates over leaders: the present one, each later one, and again when a leader proclaims another value. Ends when
-   * the client is closed.
+   * Yields the current leader, and then each new leader. Also yields when the leader changes its value with `proclaim`.
+   * The loop ends when the client is closed.
    */
   async *observe(
     options: Pick<WatchOptions, 'timeoutMs' | 'signal'> = {},
   ): AsyncGenerator<Entry, void, undefined> {
     for (let told = 0; ; ) {
-      // The candidates in ticket order. Setting an existing key of a Map does not change its position.
+      // The candidates, oldest first, so the first is the leader. Updating a Map entry does not change its position.
       const candidates = new Map<string, Entry>();
       const watch = this.#tools.store.watch({ prefix: this.#line }, { ...options, from: 'snapshot' });
       try {
@@ -71,11 +74,11 @@ export class Election {
   }
 }
 
-/** Held by the leader of an election until it resigns or loses it. */
+/** The handle of the program that has won an election. It is valid until the program resigns or loses its lease. */
 export class Leadership extends Hold {
   readonly #store: Tools['store'];
 
-  /** Use `campaign`. */
+  /** Internal: programs call `campaign` instead. */
   constructor(tools: Tools, held: Held) {
     super(tools, held);
     this.#store = tools.store;

@@ -1,4 +1,4 @@
-/** Fenced prefixes: every write under them needs the token of a lock. */
+/** Manages fenced key prefixes. Every write under a fenced prefix must carry the current fencing token of a lock. */
 import type { Operation, OwnedFence } from '../../wire/messages/client-protocol.ts';
 import type { Calls } from '../requests/calls.ts';
 import { checkNames } from '../arguments/checked-options.ts';
@@ -10,16 +10,16 @@ import { fenceFrom, lineFrom } from '../arguments/fence.ts';
 
 export interface FencedPrefixInfo {
   readonly prefix: string;
-  /** The prefix of the tickets, such as `~lock/jobs/nightly#`. */
+  /** Identifies the lock that guards `prefix`, by the common prefix of the lock's keys: `~lock/jobs/nightly#`. */
   readonly line: string;
   /** The identity of the client that fenced the prefix, such as `token:ci`. */
   readonly caller: string;
 }
 
 export interface Verification {
-  /** Whether the token belonged to the lock's current holder when the cluster answered. */
+  /** Whether the fencing token belonged to the lock's current holder when the cluster answered. */
   readonly holds: boolean;
-  /** The token of the lock's holder when the cluster answered; undefined if the lock was free. */
+  /** The fencing token of the lock's holder when the cluster answered; undefined if the lock was free. */
   readonly current: number | undefined;
 }
 
@@ -28,14 +28,15 @@ const NO_OPTIONS = {};
 export class Fences {
   readonly #calls: Calls;
 
-  /** Use `db.fences`. */
+  /** Internal: programs use `db.fences` instead. */
   constructor(calls: Calls) {
     this.#calls = calls;
   }
 
   /**
-   * Requires the current token of the lock `line` for every write under the prefix, from any client. A write without
-   * that token rejects with FENCED. If a key has several fenced prefixes, the longest prefix applies.
+   * Fences a key prefix: every write under `prefix`, from any client, must then carry the current fencing token of the
+   * lock that `line` names. Other writes reject with FENCED. If several fenced prefixes match a key, the longest
+   * applies.
    */
   async set(prefix: Key, line: Line, options: CallOptions = NO_OPTIONS): Promise<void> {
     const operation = {
@@ -46,13 +47,13 @@ export class Fences {
     replyOf('fenceSet', await this.#write(operation, options));
   }
 
-  /** Returns false if the prefix was not fenced. */
+  /** Removes the fence from a prefix, so that writes no longer need a fencing token. Returns false if it had none. */
   async remove(prefix: Key, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     const operation = { type: 'fenceRemove', prefix: keyBytes(prefix, undefined) } as const;
     return replyOf('fenceRemove', await this.#write(operation, options)).removed;
   }
 
-  /** Iterates over all fenced prefixes in order. */
+  /** Iterates over all fenced prefixes (those whose writes need a fencing token), in key order. */
   async *list(options: CallOptions = NO_OPTIONS): AsyncGenerator<FencedPrefixInfo, void, undefined> {
     checkNames('call', options);
     let after: Uint8Array | null = null;
@@ -70,7 +71,7 @@ export class Fences {
     }
   }
 
-  /** Checks whether the grant's token still belongs to the lock's holder. `db.verify` calls this. */
+  /** Checks whether the fencing token in `grant` belongs to the lock's current holder. Implements `db.verify`. */
   async verify(grant: Grant, options: CallOptions = NO_OPTIONS): Promise<Verification> {
     checkNames('call', options);
     const answer = await this.#calls.read(options, () => ({ type: 'fenceVerify', ...fenceFrom(grant) }));

@@ -1,4 +1,7 @@
-/** Detects that a holder's ticket was deleted, by any client. Another program may then hold the lock. */
+/**
+ * Detects when a lock holder's ticket (the key that represents its hold on the lock) is deleted, for example by another
+ * client. The holder must be notified, because another program can then acquire the lock.
+ */
 import { QuorateError } from '../../wire/errors.ts';
 import type { Calls } from '../requests/calls.ts';
 import { RENEWALS_PER_TTL, WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
@@ -8,8 +11,8 @@ import { toTarget } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';
 
 /**
- * Most tickets that are watched: a quarter of the watches that a node accepts from one connection. Further tickets are
- * polled instead, three times per time to live of their lease.
+ * Maximum number of held locks that are monitored with a watch. It is a quarter of the watches that a node allows per
+ * connection. Any further locks are polled, three times per time to live of their lease.
  */
 const WATCHES_MAX = 256;
 
@@ -17,7 +20,7 @@ const NOTHING = (): void => {};
 
 export interface Ticket {
   readonly key: string;
-  /** The revision that created the ticket. */
+  /** The revision at which `key` was created. */
   readonly revision: number;
 }
 
@@ -32,8 +35,8 @@ export class Guards {
   }
 
   /**
-   * Watches the ticket, and ends the lease if the ticket is deleted, which aborts `lease.lost`. Stops when the lease is
-   * lost or the returned function is called.
+   * Monitors `ticket`, the key that represents a held lock. If the key is deleted, revokes the lease and aborts
+   * `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
    */
   guard(ticket: Ticket, lease: Lease): () => void {
     // The holder already knows that the lease is lost, so there is nothing to watch.
@@ -53,7 +56,7 @@ export class Guards {
       const seen = await this.#store.read(ticket.key).catch(() => null);
       if (isOver) return;
       if (seen === null) later();
-      // Compare the revision, not only existence: in a queue, the next worker creates the same key again.
+      // The key may exist but belong to another holder: the next worker of a queue item creates the same key again.
       else if (seen.entry?.createRevision !== ticket.revision) gone();
       else watch(seen.revision + 1);
     };

@@ -1,4 +1,4 @@
-/** A lock, leadership, semaphore permit or queue item that a program holds until it releases it or exits. */
+/** The handle for anything that a program can acquire: a lock, a leadership, a semaphore permit or a queue item. */
 import { QuorateError } from '../../wire/errors.ts';
 import { FAREWELL, type Calls } from '../requests/calls.ts';
 import { checkNames } from '../arguments/checked-options.ts';
@@ -15,23 +15,24 @@ export interface Tools {
   readonly calls: Calls;
   readonly leases: Leases;
   readonly guards: Guards;
-  /** The default text in tickets that names the holder. */
+  /** The default for the `who` option: the text that identifies this program as a lock holder or waiter. */
   readonly who: string;
 }
 
 export interface HoldOptions extends WaitOptions {
   /**
-   * The time to live of the hold's lease: how long the hold outlasts a crash or disconnection of its program. In whole
-   * milliseconds, at least 100. The SDK renews the lease three times in this period.
+   * The time to live of the holder's lease, in whole milliseconds; at least 100. If the program crashes or is
+   * disconnected, its lock is released after this time. The SDK renews the lease three times per time to live.
    *
    * @default 10_000
    */
   readonly ttlMs?: number | undefined;
 
   /**
-   * The text that others see for a holder or a waiting program (`db.lockStatus`), such as the address of a job.
+   * A text that identifies this program while it holds or waits for the lock, such as the URL of a job. Other programs
+   * see the text in `db.lockStatus`.
    *
-   * @default in Node.js the names of machine and process, such as 'db1 pid 4711'; empty in browsers
+   * @default the host name and process id in Node.js, such as 'db1 pid 4711'; empty in browsers
    */
   readonly who?: string | undefined;
 }
@@ -46,19 +47,22 @@ export interface Held {
 }
 
 /**
- * A handle for a lock or a similar resource, valid until it is released or lost. A write such as `db.put(key, value, {
- * fence: held })` takes effect only while the cluster still counts this handle as the holder.
+ * The handle of a held lock or similar resource. It is valid until it is released or lost. Pass it as the `fence`
+ * option to make a write conditional on still holding the lock: `db.put(key, value, { fence: held })`.
  */
 export class Hold implements AsyncDisposable {
-  /** The key prefix of the lock's tickets. With `line` and `token`, another process can write for the holder. */
+  /**
+   * Identifies the lock by the common prefix of its keys. Another process can pass `{ line, token }` as the `fence`
+   * option to write on behalf of this holder.
+   */
   readonly line: string;
-  /** The fencing token: a revision that is higher than those of all earlier holders. */
+  /** The fencing token: a revision that is higher than the tokens of all earlier holders. */
   readonly token: number;
   readonly #lease: Lease;
   readonly #unguard: () => void;
   #released: Promise<void> | null = null;
 
-  /** Programs use `db.lock` and similar methods. `ticket` is the key that exists as long as the hold lasts. */
+  /** Internal: programs call `db.lock` or a similar method instead. `ticket` is the key that represents this holder. */
   constructor({ guards }: Tools, { line, token, ticket, lease }: Held) {
     this.line = line;
     this.token = token;
@@ -67,21 +71,23 @@ export class Hold implements AsyncDisposable {
   }
 
   /**
-   * Aborts when another program may hold the lock: at once if the holder's ticket is deleted, for example when the
-   * whole store is cleared, and otherwise at most the time to live after the last successful renewal was sent, by this
-   * program's clock. The reason is a QuorateError. The signal does not abort after `release`.
+   * A signal that aborts, with a QuorateError as its reason, when this program may have lost the lock. That happens
+   * when the holder's key is deleted, or when the lease was not renewed within its time to live. The time to live is
+   * counted on this program's clock, from when the last successful renewal was sent. The signal does not abort after
+   * `release`.
    */
   get lost(): AbortSignal {
     return this.#lease.lost;
   }
 
   /**
-   * Releases the hold to the next waiting program. If the cluster is unreachable, it expires after its time to live.
+   * Releases the lock, so that the next waiting program can acquire it. If the cluster is unreachable, the lock is
+   * released when its lease expires.
    */
   async release(): Promise<void> {
     this.#unguard();
-    // Revoke the lease even if it counts as lost, because the cluster may still have it. In that case the caller does
-    // not wait for the result.
+    // Revoke the lease even if this client considers it lost, because it may still exist in the cluster. Wait for the
+    // revocation only if the lease was not lost.
     this.#released ??= this.#lease.end();
     if (!this.lost.aborted) await this.#released;
   }
@@ -91,7 +97,10 @@ export class Hold implements AsyncDisposable {
   }
 }
 
-/** One attempt to become a holder: its lease, its deadline and abort signal, and the text that names the program. */
+/**
+ * One attempt to acquire a lock or similar resource. `patience` holds the caller's deadline and abort signal, and `who`
+ * identifies the program.
+ */
 export interface Attempt {
   readonly lease: Lease;
   readonly patience: WaitDeadline;
@@ -99,9 +108,9 @@ export interface Attempt {
 }
 
 /**
- * Runs an attempt with its own lease. Everything that the attempt stores belongs to the lease. So an abandoned attempt
- * leaves nothing behind, and a late write fails because the lease does not exist. If the lease ends because the program
- * was paused or disconnected, the attempt begins again with a new one.
+ * Runs `attempt`, which tries to acquire a lock or similar resource, with a new lease. The attempt attaches all its
+ * keys to that lease. If the attempt fails, the lease is revoked, which deletes the keys and makes delayed writes fail.
+ * If the lease expired because the program was paused or disconnected, the attempt is repeated with another lease.
  */
 export async function attempted<T>(
   { calls, leases, who }: Tools,
@@ -123,7 +132,10 @@ export async function attempted<T>(
   }
 }
 
-/** Errors of a write that arrived after its lease or session had ended, or after the client's identity had changed. */
+/**
+ * Error codes that mean that a write's lease or session is no longer usable. The attempt to acquire the lock then
+ * starts over.
+ */
 const TOO_LATE: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'SESSION_EXPIRED', 'SESSION_NOT_OWNED']);
 
 function isTooLate(error: unknown): boolean {

@@ -1,12 +1,12 @@
 /**
- * Waits in a line of tickets (wire/keys/ticket-prefixes.ts). A program takes a ticket and holds the lock when no other ticket is
- * before its own:
+ * The wait queue of a lock, called a line. Each program creates a ticket: a key that ends with its creation revision
+ * (wire/keys/ticket-prefixes.ts). The program with the oldest ticket holds the lock:
  *
  *   ~lock/nightly#0000000000000042   holds the lock
  *   ~lock/nightly#0000000000000057   watches 42
  *   ~lock/nightly#0000000000000061   watches 57
  *
- * Each program watches only the ticket before its own, so that the end of one holder wakes one program.
+ * Each program watches only the ticket before its own, so that releasing the lock wakes only one program.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { lineOf, ticketKey, type LineKind } from '../../wire/keys/ticket-prefixes.ts';
@@ -23,7 +23,10 @@ export function ticketText(line: string, token: number): string {
   return keyText(ticketKey(keyBytes(line, undefined), token));
 }
 
-/** Creates a ticket in the line, waits until it is the first, and returns its fencing token. */
+/**
+ * Joins the wait queue whose keys have the prefix `line`, by creating a key there. Waits until that key is the oldest
+ * in the queue, and returns its creation revision, which is the fencing token.
+ */
 export async function turn(
   { store }: Tools,
   line: string,

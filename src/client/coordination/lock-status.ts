@@ -6,18 +6,18 @@ import type { Tools } from './hold.ts';
 import { lineText } from './line.ts';
 
 export interface Contender {
-  /** The text of `who` in the options of `db.lock`; may be empty. */
+  /** The `who` option that the program passed to `db.lock`; may be empty. */
   readonly who: string;
-  /** The revision of its ticket. */
+  /** The program's fencing token: the revision at which it joined the lock's wait queue. */
   readonly token: number;
-  /** The lease of its ticket; 0n for none. */
+  /** The id of the lease that keeps the program in the lock's wait queue; 0n if there is none. */
   readonly lease: bigint;
 }
 
 export interface LockStatus {
   /** The holder of the lock; undefined if the lock is free. */
   readonly holder: Contender | undefined;
-  /** How long the holder keeps the lock without renewing its lease; undefined if there is no such lease. */
+  /** Time until the holder's lease expires unless it is renewed; undefined if there is no holder or no lease. */
   readonly remainingMs: number | undefined;
   /** The waiting programs, in the order in which they will get the lock. */
   readonly waiting: readonly Contender[];
@@ -32,7 +32,7 @@ export async function lockStatus(
   const limits = calls.deadline(options);
   const line: Contender[] = [];
   for await (const ticket of store.scan({ prefix: lineText('lock', name) }, limits())) {
-    // Throws once the call's deadline has passed. The scan's own timeout applies only to each page.
+    // `limits` throws once the call's deadline has passed. The scan's own timeout covers only one page at a time.
     limits();
     line.push(loggable({ who: ticket.text(), token: ticket.createRevision, lease: ticket.lease }));
   }

@@ -6,17 +6,20 @@ import type { Value } from '../arguments/values.ts';
 import { attempted, type Held, Hold, type HoldOptions, type Tools } from './hold.ts';
 import { lineText, ticketText, turn } from './line.ts';
 
-/** Number of items that the first read fetches. Most queues have fewer workers, so one of these items is free. */
+/**
+ * Number of items that a worker reads first when it looks for an unclaimed item. Most queues have fewer workers than
+ * this, so the first read usually suffices.
+ */
 const FIRST_LOOK = 32;
 
 /**
- * A queue of items, first in, first out. An item stays until its worker calls `done`. If the worker dies or releases
- * it, the next one gets it.
+ * A first-in, first-out work queue. An item stays in the queue until its worker calls `done`. If the worker dies or
+ * releases the item, another worker gets it. The queue is stored in these keys:
  *
- *   ~queue/mails#item/0000000000000042     an item, taken
- *   ~queue/mails#item/0000000000000043     a free item
- *   ~queue/mails#taken/0000000000000042    on the lease of its worker
- *   ~queue/mails#worker/0000000000000050   the worker that looks for an item; all others wait behind it
+ *   ~queue/mails#item/0000000000000042     an item that a worker has claimed
+ *   ~queue/mails#item/0000000000000043     an unclaimed item
+ *   ~queue/mails#taken/0000000000000042    the claim on item 42, attached to its worker's lease
+ *   ~queue/mails#worker/0000000000000050   an idle worker; only the oldest of them looks for an item
  */
 export class Queue {
   readonly #tools: Tools;
@@ -25,7 +28,7 @@ export class Queue {
   readonly #taken: string;
   readonly #workers: string;
 
-  /** Use `db.queue`. */
+  /** Internal: programs call `db.queue` instead. */
   constructor(tools: Tools, name: string) {
     this.#tools = tools;
     this.#line = lineText('queue', name);
@@ -34,15 +37,15 @@ export class Queue {
     this.#workers = `${this.#line}worker/`;
   }
 
-  /** Resolves when the item is stored. */
+  /** Appends an item to the queue. Resolves when the item is stored. */
   async push(value: Value, options: CallOptions = {}): Promise<void> {
     checkNames('call', options);
     await this.#tools.store.put(this.#items, value, { ...options, ticket: true });
   }
 
   /**
-   * Iterates over items as long as the client is open: `for await (const job of db.queue('mails').jobs())`. A job that
-   * is not `done` when the loop continues or ends is released for the next worker.
+   * Yields one job after another until the client is closed: `for await (const job of db.queue('mails').jobs())`. If
+   * the loop body does not call `job.done()`, the item is released for another worker.
    */
   async *jobs(options: HoldOptions = {}): AsyncGenerator<Job, void, undefined> {
     const isTooLate = this.#tools.calls.driver.isClosed;
@@ -62,7 +65,7 @@ export class Queue {
     }
   }
 
-  /** Resolves with the first free item, as soon as there is one. */
+  /** Claims the oldest unclaimed item. Waits if there is none. */
   async take(options: HoldOptions = {}): Promise<Job> {
     const { store } = this.#tools;
     return await attempted(this.#tools, this.#line, options, async (attempt) => {
@@ -80,8 +83,8 @@ export class Queue {
           continue;
         }
         const taken = `${this.#taken}${item.slice(this.#items.length)}`;
-        // Only the first worker in the line takes an item. A worker that was paused and is no longer first has lost its
-        // lease, so its transaction fails.
+        // Only the worker at the head of the wait queue claims an item. A paused worker can lose that position only by
+        // losing its lease, and this put then fails because it uses the lease.
         const claim = { put: taken, value: who, lease } as const;
         const isThere = { key: item, operator: '>', version: 0 } as const;
         const take = { when: [isThere], do: [claim, leave, { get: item }] } as const;
@@ -94,8 +97,8 @@ export class Queue {
   }
 
   /**
-   * Returns the key of the first free item, or null, and the revision from which to watch for changes. It usually needs
-   * one round trip, which matters because all other workers wait meanwhile.
+   * Returns the key of the oldest unclaimed item (null if there is none) and the revision that was read. It usually
+   * needs only one round trip, which matters because all other idle workers wait meanwhile.
    */
   async #look(limits: CallLimits): Promise<{ readonly revision: number; readonly item: string | null }> {
     const first = { scan: { prefix: this.#items }, keysOnly: true, limit: FIRST_LOOK } as const;
@@ -109,7 +112,8 @@ export class Queue {
   }
 
   /**
-   * Finds the first free item with full scans. An item released during the scans may be missed; the watch reports it.
+   * Finds the oldest unclaimed item by scanning all claims and then the items. It may miss an item that is released
+   * during the scans. `take` then learns of that item from its watch.
    */
   async #firstFree(limits: CallLimits): Promise<string | null> {
     const { store } = this.#tools;
@@ -125,12 +129,12 @@ export class Queue {
   }
 }
 
-/** An item and the right to work on it. `job.entry` is the item. */
+/** A queue item that this worker has claimed. `job.entry` has the item's key and value. */
 export class Job extends Hold {
   readonly entry: Entry;
   readonly #store: Tools['store'];
 
-  /** Use `take`. */
+  /** Internal: programs call `take` or `jobs` instead. */
   constructor(tools: Tools, entry: Entry, held: Held) {
     super(tools, held);
     this.entry = entry;
@@ -138,8 +142,9 @@ export class Job extends Hold {
   }
 
   /**
-   * Deletes the item and releases the job. Rejects with FENCED if this worker no longer has the item. To store a result
-   * atomically: `txn({ do: [{ put, value, fence: job }, { delete: job.entry.key, fence: job }] })`.
+   * Deletes the item from the queue and releases the job. Rejects with FENCED if this worker has lost its claim on the
+   * item. To store a result and delete the item atomically, use a transaction instead:
+   * `txn({ do: [{ put, value, fence: job }, { delete: job.entry.key, fence: job }] })`.
    */
   async done(options: CallOptions = {}): Promise<void> {
     await this.#store.delete(this.entry.key, { ...options, fence: this });

@@ -3,11 +3,11 @@ import { Hold, attempted, type Attempt, type HoldOptions, type Tools } from './h
 import { lineText, ticketText, turn } from './line.ts';
 
 /**
- * A lock that several programs can hold: `await using permit = await db.semaphore('exports', 3).acquire()`. The first
- * program in the line waits for a free permit, the others wait for their turn.
+ * A lock that several programs can hold at once: `await using permit = await db.semaphore('exports', 3).acquire()`.
+ * Waiting programs form a queue. The first waits for a free permit, and each of the others waits for its predecessor:
  *
  *   ~semaphore/exports#held/0000000000000042   has a permit
- *   ~semaphore/exports#next/0000000000000057   waits for one
+ *   ~semaphore/exports#next/0000000000000057   waits for a permit
  *   ~semaphore/exports#next/0000000000000061   waits for 57
  */
 export class Semaphore {
@@ -17,7 +17,7 @@ export class Semaphore {
   readonly #held: string;
   readonly #next: string;
 
-  /** Use `db.semaphore`. */
+  /** Internal: programs call `db.semaphore` instead. */
   constructor(tools: Tools, name: string, permits: number) {
     this.#tools = tools;
     this.#line = lineText('semaphore', name);
@@ -26,7 +26,7 @@ export class Semaphore {
     this.#next = `${this.#line}next/`;
   }
 
-  /** Waits for a permit. Programs get one in the order in which they asked. */
+  /** Waits for a permit. Programs get permits in the order in which they called `acquire`. */
   async acquire(options: HoldOptions = {}): Promise<Hold> {
     return await attempted(this.#tools, this.#line, options, async (attempt) => {
       const token = await turn(this.#tools, this.#next, attempt.who, attempt);

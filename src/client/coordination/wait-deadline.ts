@@ -10,22 +10,22 @@ import { type Range, toTarget } from '../arguments/ranges.ts';
 
 export interface WaitOptions extends CallOptions {
   /**
-   * How long to wait in milliseconds, above 0 and up to 2^31 - 1. `Infinity` waits as long as it takes, also over
-   * failovers.
+   * How long to wait, in milliseconds: above 0 and up to 2^31 - 1. With `Infinity` the call waits without a limit, even
+   * across failovers.
    *
    * @default the connection's `timeoutMs`
    */
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Stops waiting. The call rejects with ABORTED and removes its ticket.
+   * Aborts the wait. The call then leaves the wait queue and rejects with ABORTED.
    *
    * @default none
    */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The changes to wait for, from a revision on. */
+/** Describes the change to wait for: in which keys, from which revision on, and of which type. */
 export interface Change {
   readonly in: Key | Range;
   readonly from: number;
@@ -39,7 +39,7 @@ export class WaitDeadline {
   readonly #until: number;
   readonly #signal: AbortSignal | undefined;
 
-  /** `line` is the key prefix of the tickets. It is used only in error messages. */
+  /** `line` is the key prefix of the lock or other resource to wait for. It is used only in error messages. */
   constructor(calls: Calls, line: string, { timeoutMs, signal }: WaitOptions) {
     this.#calls = calls;
     this.#line = line;
@@ -50,7 +50,10 @@ export class WaitDeadline {
     this.#signal = limits.signal;
   }
 
-  /** Runs a request and retries it while it fails with OVERLOADED, so that the program keeps its place in the line. */
+  /**
+   * Runs a request, and retries it while it fails with OVERLOADED. Giving up instead would cost the program its
+   * position in the wait queue.
+   */
   async insist<T>(ask: (limits: CallLimits) => Promise<T>): Promise<T> {
     for (;;) {
       try {
@@ -77,8 +80,9 @@ export class WaitDeadline {
   }
 
   /**
-   * Waits for a matching change. Also resolves at the deadline, on an abort, or if the revision was compacted, so the
-   * caller must read the state again. Throws when `lost` aborts.
+   * Waits for a change to the given keys. The caller must read the keys again afterwards, because this method also
+   * resolves without a change: at the deadline, on an abort, or if revision `from` was compacted. Throws if the signal
+   * `lost` aborts.
    */
   async change({ in: target, from, filter }: Change, lost?: AbortSignal): Promise<void> {
     lost?.throwIfAborted();

@@ -9,9 +9,9 @@ import type { Link } from './state/link.ts';
 const UNSPECIFIED = new Set(['0.0.0.0', '::']);
 
 export class ClusterView {
-  /** Set by the caller or by the first welcome message. From then on, nodes of other clusters are refused. */
+  /** The cluster id, from the options or else from the first node's handshake. Nodes with another id are refused. */
   clusterId: string | null;
-  /** The limits from the latest welcome message; null before the first welcome. */
+  /** The limits that a node sent in the most recent handshake; null before the first handshake. */
   limits: ClientLimits | null = null;
   #term = 0;
   #membersIndex = -1;
@@ -30,12 +30,12 @@ export class ClusterView {
   }
 
   /**
-   * Records the term and the members that a node has reported. Returns false and keeps the known members if the
-   * reported membership is older, because a lagging node still lists former members.
+   * Records the term and the members that a node has reported. Returns false if the node reports an outdated
+   * membership. Such a membership is ignored, because it may list former members.
    */
   learn({ term, membersIndex, members }: Topology): boolean {
     this.#term = Math.max(this.#term, term);
-    // An older report is accepted if it lists the same members, because their addresses may have changed.
+    // A report with an older index is still accepted if it lists the same member ids: it may have newer addresses.
     if (membersIndex < this.#membersIndex && idsOf(members) !== idsOf(this.#members)) return false;
     this.#membersIndex = Math.max(this.#membersIndex, membersIndex);
     this.#members = members;
@@ -69,8 +69,8 @@ export function leaderAmong(links: Iterable<Link>): string | null {
 }
 
 /**
- * Returns a map from client address to member id. A node that has just started does not know every address yet; for a
- * member without an address, the addresses of its existing endpoints are kept.
+ * Returns a map from each member's client address to its id. A node that has just started may report a member without
+ * an address. That member keeps the addresses under which `endpoints` already knows it.
  */
 export function whereMembersAre(
   { members }: Topology,

@@ -1,8 +1,8 @@
 /**
- * Keeps one connection to each known node, so that the next leader is already connected. Decides when to connect, ping
- * and disconnect.
+ * Keeps one connection to each known node, so that a new leader is already connected after a failover. Decides when to
+ * connect, ping and disconnect. Each address goes through these phases:
  *
- *   idle ──► dialing ──► open ──► idle, with a pause that grows with each failure in a row
+ *   idle ──► dialing ──► open ──► idle, with a backoff that grows with each consecutive failure
  */
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -17,9 +17,9 @@ import type { Random } from './rules/retry-policy.ts';
 import { DIAL_MS, DISCOVERED_MS, ENDPOINTS_MAX, type Millis } from './rules/timing.ts';
 
 export interface ConnectionsOptions {
-  /** At least one `host:port`. */
+  /** The addresses from the connection URL, as `host:port`. There must be at least one. */
   readonly seeds: readonly string[];
-  /** Whether to connect also to the members that the nodes report, in addition to the seeds. */
+  /** Whether to connect to the members that the nodes report, in addition to the addresses in `seeds`. */
   readonly discover: boolean;
   readonly clusterId: string | null;
   /** The name that this client sends to the nodes in its hello message. */
@@ -34,7 +34,7 @@ export interface Dial {
 
 export interface ConnectionEvents {
   linkUp(link: Link): void;
-  /** Called when an open connection has ended. Its requests in flight will never be answered. */
+  /** Called when an established connection is closed. Its requests in flight will never be answered. */
   linkLost(link: Link, failure: QuorateError, now: Millis): void;
 }
 
@@ -56,7 +56,7 @@ export class Connections {
   readonly #events: ConnectionEvents;
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #byConnection = new Map<ConnectionId, Endpoint>();
-  /** The addresses of the members as last reported, with their ids. */
+  /** Maps each member's address to its id, according to the latest membership report. */
   #named: ReadonlyMap<string, string> = new Map();
   #dials: Dial[] = [];
   #hangUps: ConnectionId[] = [];
@@ -83,7 +83,7 @@ export class Connections {
     return leaderAmong(this.links());
   }
 
-  /** Returns the link of a connection; undefined if the connection is closed or not yet welcomed by its node. */
+  /** Returns the `Link` (the state of an established connection); undefined before the handshake or after closing. */
   linkOf(connection: ConnectionId): Link | undefined {
     const phase = this.#byConnection.get(connection)?.phase;
     return phase?.kind === 'open' ? phase.link : undefined;
@@ -103,7 +103,7 @@ export class Connections {
     if (endpoint !== undefined) this.#ended(endpoint, failure, now);
   }
 
-  /** Closes the connection from this side. */
+  /** Closes a connection on the client's initiative, and records `failure` as the reason. */
   drop(connection: ConnectionId, failure: QuorateError, now: Millis): void {
     const endpoint = this.#forget(connection);
     if (endpoint === undefined) return;
@@ -189,7 +189,7 @@ export class Connections {
     return endpoint.seed || this.#named.has(endpoint.address);
   }
 
-  /** Removes an endpoint whose address no longer belongs to a member. Requests in flight there may finish. */
+  /** Removes an address that no longer belongs to a member. Requests in flight on its connection may still finish. */
   #retire(endpoint: Endpoint, now: Millis): void {
     const { phase } = endpoint;
     switch (phase.kind) {
@@ -200,7 +200,8 @@ export class Connections {
         this.drop(phase.connection, new QuorateError('UNAVAILABLE', 'it is no longer a member'), now);
         break;
       case 'open':
-        // Keep using the former member until a current member is connected, because it may still forward requests.
+        // Keep using the former member until a current member is connected: the former member may still forward
+        // requests.
         phase.link.leaving ||= [...this.#endpoints.values()].some(
           (other) => other.isUsable && this.#isKnown(other),
         );
@@ -209,8 +210,8 @@ export class Connections {
   }
 
   /**
-   * Opens the connections that are due, and closes those that are dead or no longer needed. While `isListening` is
-   * true, no connection times out, because its socket may hold data that this process has not read yet.
+   * Opens the connections that are due, and closes those that are dead or no longer needed. `isListening` is true just
+   * after this process was stalled. No connection times out then, because the sockets may hold unread data.
    */
   advance(now: Millis, isListening: boolean): void {
     for (const endpoint of this.#endpoints.values()) {

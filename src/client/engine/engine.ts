@@ -1,11 +1,11 @@
 /**
- * The request engine of the SDK, a state machine without I/O or clock. Steps report what happened, and `drain` returns
- * what to do:
+ * The request engine of the SDK: a state machine without I/O or a clock. Input methods report events to it, and `drain`
+ * returns the resulting actions:
  *
  *   submit, watch, opened, received, lost …    what the caller and the sockets did
  *   drain(now)                                 sockets to open and close, frames to send, results, next wake-up
  *
- * Call any number of steps, then `drain` once, so that the requests of one turn share a frame.
+ * Call any number of input methods and then `drain` once, so that requests from one event-loop turn share a frame.
  */
 import type { ClientLimits, ServerMessage, TopologyMember } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -34,7 +34,7 @@ export interface Output {
   readonly hangUps: readonly ConnectionId[];
   readonly settled: readonly Settlement[];
   readonly news: readonly WatchNews[];
-  /** When to drain again if nothing else happens; Infinity for never. */
+  /** When to call `drain` again if no event arrives earlier; Infinity if no timer is needed. */
   readonly wakeAt: Millis;
 }
 
@@ -58,8 +58,8 @@ export class Engine {
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;
   /**
-   * Until this time, no request times out or moves to another node for lack of an answer. It is set after a late
-   * wake-up, when answers may be waiting unread in the sockets.
+   * The end of the grace period that follows a late timer. Until this time, no request in flight times out or moves to
+   * another node, because its answer may be waiting unread in a socket.
    */
   #listensUntil: Millis = 0;
 
@@ -80,12 +80,12 @@ export class Engine {
     });
   }
 
-  /** The limits that the nodes set for clients; null until the first node has welcomed this client. */
+  /** The limits that the nodes set for clients; null until the first handshake with a node has completed. */
   get limits(): ClientLimits | null {
     return this.#connections.view.limits;
   }
 
-  /** Number of requests that are not settled. */
+  /** Number of requests that have neither succeeded nor failed yet. */
   get openRequests(): number {
     return this.#requests.openCount;
   }
@@ -112,7 +112,7 @@ export class Engine {
     return id;
   }
 
-  /** Holds back writes that are submitted from now on. Returns the handle with which `letWritesGo` releases them. */
+  /** Delays all writes that are submitted from now on. Pass the returned handle to `letWritesGo` to release them. */
   holdWrites(): number {
     return this.#requests.waiting.holdWrites();
   }
@@ -136,8 +136,8 @@ export class Engine {
   }
 
   /**
-   * Records that part of a frame has arrived, which shows that the node is alive. On a slow connection, receiving a
-   * large frame can take longer than the silence timeout.
+   * Records that part of a frame has arrived, which shows that the node is alive. Without this, the node would seem
+   * dead while a large frame arrives over a slow connection.
    */
   stirred(connection: ConnectionId, now: Millis): void {
     this.#connections.linkOf(connection)?.heard(now, true);
@@ -152,7 +152,7 @@ export class Engine {
     this.#connections.drop(connection, failure, now);
   }
 
-  /** Records that `resolve` has found the outcome of this write, so the cluster may drop the write's reply. */
+  /** Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored reply. */
   resolved(session: bigint, sequence: number): void {
     this.#requests.sessions?.resolved(session, sequence);
   }
@@ -253,13 +253,13 @@ export class Engine {
   }
 
   /**
-   * Detects from a late wake-up that this process was paused, and extends the timeouts: what the nodes sent during the
-   * pause has not been read yet.
+   * Extends the timeouts if this process was paused, which shows as a late timer. The nodes may have answered during
+   * the pause, and their messages have not been read yet.
    */
   #forgiveOwnPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
-    // Allow time to read the sockets, but not twice in a row: in a process that is always late, nothing would ever time
-    // out.
+    // The timer fired late, so start a grace period for reading the sockets. Never start two in a row, or nothing would
+    // ever time out in a process whose timers are always late.
     if (pausedMs > LISTEN_MS && this.#wakeAt !== this.#listensUntil) this.#listensUntil = now + LISTEN_MS;
     if (pausedMs < OWN_PAUSE_MS) return;
     this.#connections.forgive(pausedMs);

@@ -1,6 +1,6 @@
 /**
- * All open requests. Each is settled exactly once, at its deadline at the latest. A write without a session is sent
- * again only after a node has answered that it was not applied.
+ * Tracks all pending requests. Each request succeeds or fails exactly once, no later than its deadline. A write without
+ * a session is retried only if a node has answered that the write was not applied.
  */
 import { type QuorateError, untraced } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
@@ -54,7 +54,7 @@ export class Requests {
   readonly #overtaking = new Overtaking();
   readonly waiting = new WaitingRoom(this.#open);
   readonly #greetings = new Set<Request>();
-  /** null if writes do not use sessions. */
+  /** Opens and renews the client's session; null if sessions are disabled. */
   readonly sessions: SessionKeeper | null;
   #settled: Settlement[] = [];
 
@@ -102,16 +102,19 @@ export class Requests {
     if (request !== undefined) this.#giveUp(request, failures.abortedBy(request, reason));
   }
 
-  /** Settles the requests that wait for a connection (`connect`). Called when a node has welcomed this client. */
+  /** Completes the pending `connect` calls. Called when the handshake with a node has succeeded. */
   greeted(): void {
     for (const request of this.#greetings) this.#succeed(request, { type: 'greeted' });
   }
 
-  /** Handles a node's answer. Returns false if it does not fit its request; the connection must then be closed. */
+  /**
+   * Handles a node's answer. Returns false if the answer does not match its request; the caller must then close the
+   * connection.
+   */
   answered(link: Link, message: Answered, now: Millis): boolean {
     const asked = this.#open.inFlight(link, message.id);
-    // The answer to a read is accepted even if the read has moved to another node: a large answer is slow to arrive,
-    // and would be just as slow from the next node.
+    // Accept the answer to a read even if the read was meanwhile resent to another node. The answer may have been late
+    // because it is large, and the other node's answer would take just as long.
     const request = asked ?? (message.type === 'answer' ? this.#open.get(message.id) : undefined);
     if (request === undefined) return true;
     if (!answers(request, message)) return false;
@@ -133,18 +136,19 @@ export class Requests {
     if (request === undefined) return;
     const error = untraced(() => fromFailedMessage(failed));
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
-    // If a node answers TIMEOUT, the caller's time is over too, unless its timeout is longer than any node allows.
+    // A TIMEOUT from the node normally means that the caller's deadline has almost passed, so there is no time to
+    // retry. The exception is a caller whose timeout exceeds the node's maximum.
     const isOver = error.code === 'TIMEOUT' && request.deadline - now < MOVE_MIN_MS;
     const mayGoOn = this.#retry && safe && error.retryable && !isOver;
     if (!mayGoOn) return this.#fail(request, failures.lastWord(request, error));
     link.release(request);
     if (error.outcome === 'not-applied') this.#overtaking.refused(request);
     else this.#markUnknown(request);
-    // Release the sequence number, because the retry may be far off. An unsettled number would fill the session's
-    // window and block later writes, including deletions that free space.
+    // Release the write's sequence number, because the retry may come much later. A session has a limited window of
+    // outstanding numbers, so keeping this one could block later writes, including deletions that free space.
     if (!request.outcomeUnknown) renumber(request);
     request.bestError = failures.betterError(request.bestError, error);
-    // If a busy leader refuses a write, another node would only forward it to the same leader.
+    // Retry on another node, unless an overloaded leader refused a write: other nodes would only forward it there.
     request.avoid = isWrite(request) && error.code === 'OVERLOADED' && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
     const leaves = error.code === 'SHUTTING_DOWN' && request.attempts === 1;
@@ -153,8 +157,8 @@ export class Requests {
   }
 
   /**
-   * Handles a lost connection. Its requests in flight are retried, unless retries are off. Writes without a session
-   * fail with an unknown outcome instead.
+   * Handles a lost connection. Its requests in flight are retried if retries are enabled. Writes without a session
+   * cannot be retried safely, so they fail with outcome `unknown`.
    */
   linkLost(link: Link, failure: QuorateError, now: Millis): void {
     for (const request of this.#open.allInFlight(link)) {
@@ -198,8 +202,9 @@ export class Requests {
   }
 
   /**
-   * Fails the requests whose deadline has passed. While `isListening` is true, requests in flight are spared, because
-   * their answers may be unread. `whyWaiting` returns the error for a request that is still queued.
+   * Fails the requests whose deadline has passed. `isListening` is true just after this process was stalled. Requests
+   * in flight are then skipped, because their answers may be waiting unread in a socket. `whyWaiting` returns the error
+   * for a request that is still queued.
    */
   expire(now: Millis, isListening: boolean, whyWaiting: (request: Request) => QuorateError): void {
     for (const request of this.#open.dueBy(now)) {
@@ -212,12 +217,15 @@ export class Requests {
     }
   }
 
-  /** Queues requests whose delay is over. */
+  /** Queues the requests whose retry delay is over. */
   endDelays(now: Millis): void {
     this.waiting.turn(now, this.#budget);
   }
 
-  /** Moves requests that are safe to repeat to another node, if their node is silent, outdated or slow to answer. */
+  /**
+   * Resends requests to another node if their node is silent, is slow to answer, or has not heard of the newest leader.
+   * Only requests that are safe to repeat are resent.
+   */
   moveRepeatable(links: Iterable<Link>, routes: Routes, now: Millis): void {
     if (!this.#retry) return;
     wakeUnanswered(links, routes.term, this.#open, now);
@@ -237,7 +245,7 @@ export class Requests {
     }
   }
 
-  /** Sends all requests that have a destination. */
+  /** Sends the queued requests for which a suitable connection has room. */
   dispatch(routes: Routes, now: Millis): void {
     this.sessions?.advance(now, () => this.waiting.someLacksSession);
     if (routes.links.length === 0) return;
@@ -284,7 +292,7 @@ export class Requests {
     }
   }
 
-  /** Ends the session, without waiting for the answer. */
+  /** Sends the request that closes the client's session, without waiting for the answer. */
   sayFarewell(link: Link): void {
     const operation = this.sessions?.farewell() ?? null;
     if (operation === null) return;
@@ -329,7 +337,7 @@ export class Requests {
     else this.#settled.push(settlement);
   }
 
-  /** Removes the request from all queues and tables. Returns false if it was already settled. */
+  /** Removes the request from all queues and tables. Returns false if it has already succeeded or failed. */
   #leave(request: Request): boolean {
     const { place } = request;
     if (place.at === 'settled') return false;

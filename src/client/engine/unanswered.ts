@@ -3,7 +3,10 @@ import type { Link } from './state/link.ts';
 import type { OpenRequests } from './state/open-requests.ts';
 import type { Millis } from './rules/timing.ts';
 
-/** Makes the requests at outdated or silent nodes due for a move. `term` is the newest term with a known leader. */
+/**
+ * Schedules requests to be resent elsewhere if their node is silent or has not heard of the newest leader. `term` is
+ * the highest term for which any node reports a leader.
+ */
 export function wakeUnanswered(links: Iterable<Link>, term: number, open: OpenRequests, now: Millis): void {
   for (const link of links) {
     if (link.becomesOutdated(term, now)) leaveOutdated(link, open, now);
@@ -12,8 +15,9 @@ export function wakeUnanswered(links: Iterable<Link>, term: number, open: OpenRe
 }
 
 /**
- * Makes all requests due at a node that has not heard of the newest leader and is probably partitioned. Moving them
- * costs no retry token, because the cause is a change of leader and not overload.
+ * Schedules all requests on this connection to be resent elsewhere at once. The node has not heard of the newest
+ * leader, so it is probably partitioned. The retries are not charged to the retry budget, because their cause is a
+ * change of leader and not overload.
  */
 function leaveOutdated(link: Link, open: OpenRequests, now: Millis): void {
   for (const request of open.allInFlight(link)) {
@@ -23,8 +27,8 @@ function leaveOutdated(link: Link, open: OpenRequests, now: Millis): void {
 }
 
 /**
- * Makes the requests at a silent node due, but only first attempts. If a retry also meets silence, the client's own
- * network is probably busy with a large answer, and moving again would not help.
+ * Schedules the requests at a silent node to be resent elsewhere, but only those on their first attempt. If a second
+ * node seems silent too, the client's own network is probably busy with a large answer, and resending would not help.
  */
 function leaveSilent(link: Link, open: OpenRequests): void {
   for (const request of open.allInFlight(link)) {

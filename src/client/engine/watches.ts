@@ -1,4 +1,4 @@
-/** All open watches. Each is served by one node, and moves to another node if its node is lost. */
+/** Tracks all open watches. Each watch is served by one node, and moves to another node if that node fails. */
 import type { RequestId, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -20,7 +20,7 @@ type Failed = Extract<ServerMessage, { type: 'failed' }>;
 export interface WatchStatus {
   /** The node that serves the watch; null if there is none. */
   readonly node: string | null;
-  /** How long that node has served the watch, in milliseconds; 0 without a node. */
+  /** How long the current node has served the watch, in milliseconds; 0 if no node serves it. */
   readonly attachedMs: Millis;
   /** All changes up to this revision were reported. */
   readonly revision: number;
@@ -32,13 +32,13 @@ export class Watches {
   readonly #retry: boolean;
   readonly #requestIds = new RequestIds(ID_RANGES.watches);
   readonly #open = new Map<WatchId, OpenWatch>();
-  /** Watches that no node serves. */
+  /** Watches that are waiting to be attached to a node. */
   readonly #waiting = new Set<OpenWatch>();
-  /** Watches that no node has accepted yet. Only these can time out. */
+  /** New watches that no node has accepted yet. The start timeout applies only to these. */
   readonly #untaken = new Set<OpenWatch>();
   #news: WatchNews[] = [];
   #lastId: WatchId = 0;
-  /** When to check again for watches that their node has stopped reporting on. */
+  /** When to check next for watches whose node has stopped sending events and progress. */
   #nextCheck: Millis = Infinity;
 
   constructor(outbox: Outbox, random: Random, { retry }: { readonly retry: boolean }) {
@@ -57,7 +57,7 @@ export class Watches {
     return watch.id;
   }
 
-  /** Closes a watch. Its caller gets no more news. */
+  /** Closes a watch. Its owner receives no further notifications. */
   close(id: WatchId): void {
     const watch = this.#open.get(id);
     if (watch !== undefined) this.#leave(watch);
@@ -78,12 +78,14 @@ export class Watches {
   }
 
   /**
-   * Handles events or progress from a node. Returns null, or the protocol violation for which to close the connection.
+   * Handles an events or progress message from a node. Returns null if the message is valid. Otherwise returns a
+   * description of the protocol violation, and the caller must close the connection.
    */
   heard(link: Link, message: WatchMessage, now: Millis): string | null {
     if (message.type === 'progress')
       return this.#told(link, message.id, now, (watch) => watch.progress(message));
-    // A partial revision is buffered, so copy it: a view would keep its whole frame in memory.
+    // Copy the events of an incomplete revision. They will be buffered, and a view would keep the whole frame in
+    // memory.
     const encoded = message.more ? new Uint8Array(message.events) : message.events;
     const events = decodeWatchEvents(encoded, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
     if (!events.ok) return events.reason;
@@ -101,7 +103,7 @@ export class Watches {
     tell: (watch: OpenWatch) => Result<WatchNews | null>,
   ): string | null {
     const watch = link.watches.get(id);
-    // The watch has ended or moved meanwhile.
+    // Ignore a late message for a watch that was closed or has moved to another node.
     if (watch?.attachment === undefined || watch.attachment === null) return null;
     watch.attachment.heardAt = now;
     this.#untaken.delete(watch);
@@ -144,7 +146,7 @@ export class Watches {
     this.#waiting.add(watch);
   }
 
-  /** Moves watches away from nodes that will soon stop serving them, and finds a node for each that has none. */
+  /** Moves watches away from nodes that are silent or shutting down, and attaches each waiting watch to a node. */
   dispatch(links: Iterable<Link>, routes: Routes, now: Millis): void {
     for (const link of links) {
       const isGoingAway = link.watches.size > 0 && !routes.links.includes(link);
@@ -211,14 +213,14 @@ export class Watches {
     this.#outbox.add(link.connection, { type: 'credit', id: request, bytes });
   }
 
-  /** Ends watches that no node has accepted in time. */
+  /** Fails the watches that no node has accepted before their deadline. */
   expire(now: Millis, why: () => QuorateError): void {
     for (const watch of this.#untaken) {
       if (watch.deadline <= now) this.#end(watch, betterError(watch.bestError, why()));
     }
   }
 
-  /** Ends all watches that no node serves. */
+  /** Fails all watches that are not attached to a node. */
   failWaiting(error: QuorateError): void {
     for (const watch of this.#waiting) this.#end(watch, error);
   }
@@ -239,7 +241,7 @@ export class Watches {
     this.#untaken.delete(watch);
   }
 
-  /** Extends the watches' silence timeouts by `pausedMs`, during which this process was paused. */
+  /** Extends the watches' silence timeouts by `pausedMs`, the time for which this process was paused. */
   forgive(pausedMs: Millis): void {
     for (const { attachment } of this.#open.values()) if (attachment !== null) attachment.heardAt += pausedMs;
   }
@@ -251,8 +253,8 @@ export class Watches {
   }
 
   /**
-   * Returns when the next timeout or retry of a watch is due. A retry that is overdue for lack of a node needs no
-   * timer: the next connection event triggers it.
+   * Returns when the next timeout or retry of a watch is due. Overdue retries are left out: they are waiting for a
+   * usable node, and the next connection event triggers them.
    */
   wakeAt(now: Millis): Millis {
     let wakeAt = this.#open.size === 0 ? Infinity : this.#nextCheck;
@@ -262,5 +264,5 @@ export class Watches {
   }
 }
 
-/** Size of a watch message without its keys. */
+/** Estimated size in bytes of the message that opens a watch, not counting its keys. */
 const ATTACH_BYTES = 64;

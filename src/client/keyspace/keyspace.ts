@@ -62,8 +62,8 @@ const PLAIN_PUT = putTerms(NO_OPTIONS);
 const ATTEMPTS_MAX = 16;
 
 /**
- * Reads and writes the keys of the store, or of a namespace in it. `In` is the type of values to write, `Out` that of
- * `entry.value`.
+ * Reads and writes the keys of the store, or of a namespace in it. `In` is the type of the values that writes accept,
+ * and `Out` is the type of `entry.value`.
  */
 export class Keyspace<In, Out> {
   readonly #calls: Calls;
@@ -72,16 +72,16 @@ export class Keyspace<In, Out> {
   readonly #firstEntry = (answer: Answer): Entry<Out> | undefined =>
     this.#view.entryOrNone(recordsOf(answer)[0]);
 
-  /** Use `connect`, `namespace` or `withCodec`. */
+  /** Internal: programs call `connect`, `namespace` or `withCodec` instead. */
   constructor(calls: Calls, view: View<In, Out>) {
     this.#calls = calls;
     this.#view = view;
   }
 
   /**
-   * Returns a view of the keys that begin with a prefix, without that prefix: in `db.namespace('settings/')` the key
-   * `a` is `settings/a`. Ranges are limited to the namespace; `{ prefix: '' }` means all of it. Namespaces can be
-   * nested.
+   * Returns a view that prepends `prefix` to every key: in `db.namespace('settings/')`, the key `a` is stored as
+   * `settings/a`. Ranges are limited to the namespace, so `{ prefix: '' }` selects the whole namespace. Namespaces can
+   * be nested.
    */
   namespace(prefix: Key): Keyspace<In, Out> {
     return new Keyspace(this.#calls, this.#view.below(prefix));
@@ -93,14 +93,15 @@ export class Keyspace<In, Out> {
   }
 
   /**
-   * Writes a value. With conditions, only if they hold; otherwise it rejects with CONFLICT.
+   * Writes a value. Rejects with CONFLICT if a condition in `options` does not hold.
    *
-   * Writes to the same key take effect in the order of the calls, also if the program does not wait in between. If a
-   * write was refused and a later one to its key was applied meanwhile, it fails with outcome `not-applied`.
+   * Writes to the same key take effect in the order of the calls, even if the program does not await each one. To keep
+   * that order, a refused write is not retried once a later write to its key may have been applied. The refused write
+   * then fails with outcome `not-applied`.
    */
   put(key: Key, value: In, options: PutOptions = NO_OPTIONS): Promise<PutResult<Out>> {
     let fence: Fence | undefined;
-    // The operation is built lazily, so that a put that is refused for overload costs no encoding.
+    // Build the operation lazily, so that a put is not encoded if the client refuses it because of overload.
     const operation = (): Operation => {
       const terms = options === NO_OPTIONS ? PLAIN_PUT : putTerms(options);
       fence = terms.fence;
@@ -115,7 +116,7 @@ export class Keyspace<In, Out> {
     return this.#get(() => [this.#view.key(key)], options).then(this.#firstEntry);
   }
 
-  /** Like `get`, with facts about the answer: revision, term, level and age. */
+  /** Like `get`, but also returns the revision, term, consistency level and age of the state that was read. */
   async read(key: Key, options: ReadOptions = NO_OPTIONS): Promise<ReadResult<Out>> {
     const answer = readAnswer(await this.#get(() => [this.#view.key(key)], options));
     const facts = factsOf(answer);
@@ -132,7 +133,7 @@ export class Keyspace<In, Out> {
     return this.#entries(await this.#get(() => this.#keys(keys), options));
   }
 
-  /** Deletes a key, or all keys of a range at once. */
+  /** Deletes a key, or atomically deletes all keys in a range. */
   async delete(target: Key | Range, options: DeleteOptions = NO_OPTIONS): Promise<DeleteResult<Out>> {
     checkNames('delete', options);
     const fenced = fenceOf(options);
@@ -165,8 +166,9 @@ export class Keyspace<In, Out> {
   }
 
   /**
-   * Iterates over the entries of a range in key order. All of them show one revision, that of the first page. Further
-   * pages are fetched during the loop. Ends with COMPACTED if the loop takes longer than history is kept.
+   * Iterates over the entries of a range in key order. Pages are fetched during the loop, all at the revision of the
+   * first page, so the scan sees a consistent snapshot. Throws COMPACTED if that revision is compacted before the loop
+   * ends.
    */
   scan(range: Range, options: ScanOptions = NO_OPTIONS): AsyncIterable<Entry<Out>> {
     const entries = (): AsyncIterator<Entry<Out>> =>
@@ -190,16 +192,17 @@ export class Keyspace<In, Out> {
    *
    *   for await (const { revision, events } of db.watch({ prefix: 'config/' })) …
    *
-   * The watch continues on another node when its node fails. It ends with COMPACTED if history no longer has what it
-   * needs next; begin again with `from: 'snapshot'`.
+   * If the node that serves the watch fails, the watch continues on another node. The loop throws COMPACTED if the next
+   * revision was compacted. In that case, start a new watch with `from: 'snapshot'`.
    */
   watch(target: Key | Range, options: WatchOptions = NO_OPTIONS): Watch<Out> {
     return new Watch(this.#calls, this.#view, target, options);
   }
 
   /**
-   * Keeps a copy of a range in memory, up to date by a watch. `cache.get(key)` answers at once, and `cache.ageMs` says
-   * how old the copy may be. Resolves when the copy is complete; `timeoutMs` and `signal` apply to that.
+   * Loads a range into memory and keeps that copy up to date with a watch. `cache.get(key)` answers synchronously, and
+   * `cache.ageMs` says how stale the copy may be. Resolves when the initial load is complete. `timeoutMs` and `signal`
+   * apply only to the initial load.
    */
   async cache(range: Range, options: CacheOptions = NO_OPTIONS): Promise<NearCache<Out>> {
     const cache = new NearCache(this.#calls, this.#view, range, options);
@@ -213,9 +216,9 @@ export class Keyspace<In, Out> {
     options?: CallOptions,
   ): Promise<TxnDone<Do, Out>>;
   /**
-   * Compares, and then executes one of two lists of steps, all at once and as one revision. Rejects with CONFLICT if a
-   * condition of a step does not hold. If `when` does not hold, it executes `otherwise`. A transaction that only reads
-   * is sent as a read.
+   * Evaluates the comparisons in `when`, and executes the steps in `do` if all hold, or else the steps in `otherwise`.
+   * The whole transaction is atomic and creates at most one revision. Rejects with CONFLICT if a step's own condition,
+   * such as `ifAbsent`, does not hold. A read-only transaction is sent as a read.
    */
   txn<const Do extends readonly TxnStep<In>[], const Otherwise extends readonly TxnStep<In>[] = readonly []>(
     txn: SpeltTxn<Do, Otherwise, In>,
@@ -232,9 +235,9 @@ export class Keyspace<In, Out> {
   }
 
   /**
-   * Runs a function that reads and writes keys, and commits all its writes atomically if nothing that it read has
-   * changed. Otherwise the function runs again, so it should have no other side effects. Returns the function's result.
-   * If the function throws, nothing is written.
+   * Runs `body` as an optimistic transaction and returns its result. The writes of `body` are committed atomically if
+   * no key that it read has changed. Otherwise `body` runs again, so it should have no other side effects. If `body`
+   * throws, nothing is written.
    */
   async transact<Result>(
     body: (tx: Transaction<In, Out>) => Result | Promise<Result>,

@@ -1,10 +1,9 @@
 /**
- * Runs a function as a transaction, without locks. Its writes are sent as one transaction that compares everything it
- * has read. If something has changed, the function runs again.
+ * Runs a function as an optimistic transaction, without locks:
  *
- *   run ─► reads at one revision, writes kept here ─► when (all as read) do (the writes) ─► done
- *    ▲                                                             └─ not as read any more ─┐
- *    └────────────────── again after a pause, until attempts or time are used up ◄──────────┘
+ * 1. The function runs. All its reads see one revision, and its writes are buffered in the client.
+ * 2. The writes are sent as one transaction, on the condition that no key that was read has changed.
+ * 3. If a key has changed, the function runs again after a backoff, until the attempts or the time are used up.
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { checkFields, int64, leaseOf, listOf } from '../arguments/checked-options.ts';
@@ -39,8 +38,8 @@ export interface Commit {
 }
 
 /**
- * Base of the backoff after a conflict, in milliseconds: the pause is random, up to this value times the number of
- * attempts. The growth is linear because exponential backoff would favour programs that have just begun.
+ * Base of the backoff after a conflict, in milliseconds. The delay is random, up to this value times the number of
+ * attempts. It grows linearly, because exponential backoff would let new transactions starve those that have waited.
  */
 const PAUSE_MS = 25;
 
@@ -60,7 +59,7 @@ export async function transact<In, Out, Result>(
   throw new QuorateError('CONFLICT', message);
 }
 
-/** Runs `body` once and commits its writes. Returns null if it must run again because of a conflict or compaction. */
+/** Runs `body` once and commits its writes. Returns null if a conflict or a compaction requires another run. */
 async function tried<In, Out, Result>(
   body: Body<In, Out, Result>,
   { view, read, commit }: Requests<In, Out>,
@@ -97,19 +96,21 @@ export class Transaction<In = Value, Out = Uint8Array> {
   #isOver = false;
   #isOvertaken = false;
 
-  /** Use `transact`. */
+  /** Internal: programs call `transact` instead. */
   constructor(view: View<In, Out>, readAt: ReadAt<Out>) {
     this.#view = view;
     this.#readAt = readAt;
   }
 
-  /** Returns the record at the revision of the transaction's first read, or as the transaction has written it since. */
+  /** Returns the record of a key at the transaction's snapshot revision, or the transaction's own write to the key. */
   async get(key: Key): Promise<Entry<Out> | undefined> {
     const [entry] = await this.getMany([key]);
     return entry;
   }
 
-  /** Returns the records in the order of `keys`. Records that the transaction itself has put have revision 0. */
+  /**
+   * Returns the records in the order of `keys`. A record from this transaction's own uncommitted put has revision 0.
+   */
   async getMany(keys: readonly Key[]): Promise<readonly (Entry<Out> | undefined)[]> {
     this.#checkOpen();
     const texts = listOf('keys', keys).map((key) => this.#view.name(key));
@@ -166,7 +167,7 @@ export class Transaction<In = Value, Out = Uint8Array> {
     return this.#view.entry({ ...record, lease: typeof lease === 'bigint' ? lease : 0n });
   }
 
-  /** Reads keys from the cluster. The first read fixes the revision for all others, which wait for its answer. */
+  /** Reads keys from the cluster. The first read determines the snapshot revision, so other reads wait for it. */
   async #fetch(keys: readonly string[]): Promise<readonly (Entry<Out> | undefined)[]> {
     if (this.#snapshot === null) {
       const first = this.#readAt(keys, undefined);
@@ -176,7 +177,8 @@ export class Transaction<In = Value, Out = Uint8Array> {
       try {
         return (await first).entries;
       } catch (error) {
-        // The failed read fixed no revision, so let the next read try: a read of fewer keys may succeed.
+        // The first read failed, so the next read determines the snapshot revision. It may succeed if it has fewer
+        // keys.
         this.#snapshot = null;
         throw error;
       }
@@ -195,7 +197,7 @@ export class Transaction<In = Value, Out = Uint8Array> {
   }
 
   /**
-   * Whether the revision of this transaction was compacted before it had read everything. Its function is then run
+   * Whether a read failed because the transaction's snapshot revision was compacted. `transact` then runs the function
    * again.
    */
   get isOvertaken(): boolean {
@@ -203,8 +205,8 @@ export class Transaction<In = Value, Out = Uint8Array> {
   }
 
   /**
-   * Ends the transaction and returns what to commit. Returns null if it wrote nothing: its reads all saw one revision
-   * and need no check.
+   * Ends the transaction and returns the comparisons and writes to commit. Returns null for a read-only transaction,
+   * which needs no commit because all its reads saw the same revision.
    */
   end(): Commit | null {
     this.#isOver = true;

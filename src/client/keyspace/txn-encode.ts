@@ -36,7 +36,7 @@ const RANGE_FIELDS = ['prefix', 'start', 'end'];
 const OPERANDS = ['value', 'version', 'createRevision', 'modRevision', 'lease'] as const;
 const OPERATORS: ReadonlySet<unknown> = new Set(['=', '!=', '<', '>']);
 
-/** The fields of each kind of step. */
+/** The allowed fields for each kind of transaction step, in addition to the field that names the kind. */
 const STEPS: Readonly<Record<string, readonly string[]>> = {
   put: ['value', ...PUT],
   delete: DELETE,

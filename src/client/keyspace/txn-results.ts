@@ -1,4 +1,4 @@
-/** Converts the results of a transaction, step by step. */
+/** Converts the reply to a transaction into one SDK result for each step. */
 import type { StepResult, TxnReply } from '../../wire/messages/client-protocol.ts';
 import type { Entry } from '../arguments/entry.ts';
 import { deleteResult, foreign, counterResult, putResult } from '../requests/replies.ts';
@@ -9,7 +9,9 @@ type AnyStep = TxnStep<unknown>;
 type AnySteps = readonly AnyStep[];
 type AnyTxn = Txn<AnySteps, AnySteps, unknown>;
 
-/** Copies the steps, since the program may change its lists before the answer arrives. */
+/**
+ * Copies a transaction's steps, which are needed to decode the reply. The program may modify the originals meanwhile.
+ */
 export function askedBy(txn: AnyTxn): AnyTxn {
   return { do: txn.do.map(copyOf), otherwise: (txn.otherwise ?? []).map(copyOf) };
 }

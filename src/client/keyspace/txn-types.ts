@@ -1,4 +1,4 @@
-/** The types of transactions. Each result has the type that belongs to its step. */
+/** The types of transactions and their results. The type of each result is derived from the type of its step. */
 import type { Entry } from '../arguments/entry.ts';
 import type { Key } from '../arguments/keys.ts';
 import type {
@@ -13,7 +13,8 @@ import type { DeleteResult, IncrementResult, PutResult } from '../requests/repli
 import type { Value } from '../arguments/values.ts';
 
 /**
- * Compares, and then executes one of two lists of steps, all at once and as one revision.
+ * An atomic transaction. It executes the steps in `do` if all comparisons in `when` hold, and else those in
+ * `otherwise`:
  *
  *   { when: [{ key: 'a', modRevision: 5 }], do: [{ put: 'a', value: 'x' }], otherwise: [{ get: 'a' }] }
  */
@@ -34,8 +35,9 @@ export interface Txn<
 }
 
 /**
- * Compares `value`, `version`, `createRevision`, `modRevision` or `lease` of a key, or of every key in a range. For an
- * absent key the numbers are 0, so `{ key, version: 0 }` means absent, and no comparison of its value holds.
+ * Compares the `value`, `version`, `createRevision`, `modRevision` or `lease` of a key, or of every key in a range. For
+ * an absent key, all numeric fields count as 0, so `{ key, version: 0 }` tests for absence. A comparison of an absent
+ * key's `value` is always false.
  */
 export type TxnCompare<In = Value> = ({ readonly key: Key } | Range) &
   TxnOperand<In> & {
@@ -50,7 +52,7 @@ export type TxnOperand<In = Value> =
   | { readonly modRevision: number }
   | { readonly lease: bigint };
 
-/** The steps of a transaction. Each sees the effects of those before it. */
+/** One step of a transaction. Each step sees the effects of the steps before it. */
 export type TxnStep<In = Value> =
   | PutStep<In>
   | DeleteStep
@@ -100,7 +102,9 @@ export interface GetManyStep extends PastStep {
   readonly getMany: readonly Key[];
 }
 
-/** Reads one page of a range. If the result has `more`, scan on after its last entry (before it, with `reverse`). */
+/**
+ * Reads one page of a range. If the result's `more` is true, the range has further entries, which need another scan.
+ */
 export interface ScanStep extends PastStep, RevisionBounds {
   readonly scan: Range;
   readonly limit?: number | undefined;
@@ -108,7 +112,7 @@ export interface ScanStep extends PastStep, RevisionBounds {
   readonly keysOnly?: boolean | undefined;
 }
 
-/** Counts keys in the state that the transaction works on. `db.count` can count at an earlier revision. */
+/** Counts the keys in a range. Unlike `db.count`, this step cannot count at an earlier revision. */
 export interface CountStep {
   readonly count: Range;
 }
@@ -151,7 +155,9 @@ export type TxnResult<
   | TxnDone<Do, Out>
   | { readonly succeeded: false; readonly revision: number; readonly results: ResultsOf<Otherwise, Out> };
 
-/** The result of a transaction that executed `do`, as one without comparisons always does. */
+/**
+ * The result of a transaction that executed its `do` steps. A transaction without comparisons always has this result.
+ */
 export interface TxnDone<Do extends AnySteps = readonly TxnStep[], Out = Uint8Array> {
   readonly succeeded: true;
   readonly revision: number;

@@ -5,7 +5,7 @@ import type { CallOptions } from '../arguments/options.ts';
 
 /** The client functions that a `Lease` needs. */
 export interface LeaseHolder {
-  /** Milliseconds of a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number;
   schedule(delayMs: number, run: () => void): () => void;
   renew(lease: bigint, options: { readonly timeoutMs: number }): Promise<unknown>;
@@ -25,11 +25,10 @@ export interface Granted {
 const AGAIN_PER_TTL = 10;
 
 /**
- * A lease that the SDK renews. The cluster keeps it at least until its time to live has passed since the last
- * successful renewal was sent. If no other renewal succeeds until then, by this program's clock, `lost` aborts,
- * although the cluster may keep the lease a little longer.
+ * A lease that the SDK renews three times per time to live, until the lease is revoked or lost.
  *
- *   granted ──► renewed every third of its time ──► revoked, or lost
+ * The cluster keeps the lease for at least `ttlMs` after the last successful renewal was sent. When that time has
+ * passed on this program's clock, the `lost` signal aborts, although the cluster may keep the lease a little longer.
  */
 export class Lease implements AsyncDisposable {
   readonly id: bigint;
@@ -42,7 +41,7 @@ export class Lease implements AsyncDisposable {
   #failure: QuorateError | null = null;
   #ended = false;
 
-  /** Use `db.lease`. */
+  /** Internal: programs call `db.lease` instead. */
   constructor({ id, ttlMs, askedAt }: Granted, holder: LeaseHolder) {
     this.id = id;
     this.ttlMs = ttlMs;
@@ -51,14 +50,17 @@ export class Lease implements AsyncDisposable {
     this.#renewAgain(askedAt);
   }
 
-  /** Aborts when the lease may have ended, with a QuorateError as reason. It does not abort after `revoke`. */
+  /**
+   * A signal that aborts, with a QuorateError as its reason, when the lease may have expired or been revoked by another
+   * client. It does not abort after this handle's own `revoke`.
+   */
   get lost(): AbortSignal {
     // Check the expiry here too: after a pause of the process, a program may read `lost` before the timer fires.
     if (this.#holder.now() >= this.#livesUntil) this.abandon(notRenewed(this.id, this.#failure));
     return this.#lost.signal;
   }
 
-  /** Ends the lease and deletes its keys. Returns the number of deleted keys. */
+  /** Revokes the lease, which deletes its keys. Returns the number of deleted keys. */
   async revoke(options: CallOptions = {}): Promise<number> {
     this.#end();
     return await this.#holder.revoke(this.id, options);
@@ -70,8 +72,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Revokes the lease and ignores a failure to do so. It also works for a lost lease, which the cluster may still have.
-   * If `reason` is given, `lost` aborts with it.
+   * Revokes the lease and ignores any failure. This also works for a lease that the client considers lost, which may
+   * still exist in the cluster. If `reason` is given, the `lost` signal aborts with it.
    */
   async end(timeoutMs?: number, reason?: QuorateError): Promise<void> {
     if (reason !== undefined) this.abandon(reason);
@@ -80,14 +82,14 @@ export class Lease implements AsyncDisposable {
     });
   }
 
-  /** Stops renewing the lease and aborts `lost` with `reason`. */
+  /** Stops renewing the lease, without revoking it, and aborts the `lost` signal with `reason`. */
   abandon(reason: QuorateError): void {
     if (this.#ended) return;
     this.#end();
     this.#lost.abort(reason);
   }
 
-  /** Returns the id as a decimal string, because `JSON.stringify` throws on a bigint. */
+  /** Returns the lease for `JSON.stringify`, with the id as a decimal string because JSON has no bigints. */
   toJSON(): { readonly id: string; readonly ttlMs: number } {
     return { id: String(this.id), ttlMs: this.ttlMs };
   }
@@ -98,7 +100,7 @@ export class Lease implements AsyncDisposable {
     this.#holder.ended(this);
   }
 
-  /** Schedules the next renewal relative to when the last one was sent, since its answer may have been slow. */
+  /** Schedules the next renewal. The interval counts from when the last request was sent, as its answer may be slow. */
   #renewAgain(askedAt: number): void {
     this.#renewIn(askedAt + this.ttlMs / RENEWALS_PER_TTL - this.#holder.now());
   }

@@ -1,4 +1,4 @@
-/** Leases without a handle: they can be read, renewed and revoked by their id. */
+/** Implements `db.leases`, which grants, reads, renews and revokes leases by id, and `db.lease`. */
 import type { LeaseInfo, Operation } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
@@ -40,12 +40,12 @@ const NO_OPTIONS = {};
 export class Leases {
   readonly #calls: Calls;
   readonly #kept = new Set<Lease>();
-  /** Set once the client closes. Then no lease is renewed any more. */
+  /** The promise of `endAll`; null until the client starts to close. Once it is set, `keep` refuses new leases. */
   #ended: Promise<void> | null = null;
   /** Grants and revocations in progress. `endAll` waits for them, since a pending grant may still create a lease. */
   readonly #underWay = new Set<Promise<unknown>>();
 
-  /** Use `db.leases`. */
+  /** Internal: programs use `db.leases` instead. */
   constructor(calls: Calls) {
     this.#calls = calls;
   }
@@ -56,7 +56,7 @@ export class Leases {
     return await this.#awaited(this.#granted(options));
   }
 
-  /** Runs work that `endAll` waits for. */
+  /** Awaits `work` and tracks it meanwhile, so that a closing client (`endAll`) waits for it. */
   async #awaited<T>(work: Promise<T>): Promise<T> {
     this.#underWay.add(work);
     try {
@@ -67,8 +67,8 @@ export class Leases {
   }
 
   /**
-   * Grants a lease that is renewed. If the grant took longer than the time to live, as it can during an election, that
-   * lease already counts as lost, and another is requested.
+   * Grants a lease that the SDK renews. A grant can take longer than the time to live, for example during an election.
+   * The lease may then have expired already, so it is revoked and another one is requested.
    */
   async #granted(options: GrantOptions): Promise<Lease> {
     checkNames('grant', options);
@@ -87,8 +87,8 @@ export class Leases {
   async #grantedOnce(options: GrantOptions): Promise<Lease> {
     const askedAt = this.#calls.driver.now();
     const { id } = await this.grant(options).catch((error: unknown) => {
-      // The grant may have been applied anyway, so revoke its lease in the background. If that fails, the lease
-      // expires.
+      // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
+      // fails too, the lease expires by itself.
       void this.#awaited(Promise.allSettled([this.#forsake(error)]));
       throw error;
     });
@@ -106,7 +106,7 @@ export class Leases {
     return lease;
   }
 
-  /** Revokes a lease that was granted although the call failed or was aborted. */
+  /** Looks up whether a grant that failed with `error` was applied after all, and if so revokes its lease. */
   async #forsake(error: unknown): Promise<void> {
     const limits = this.#calls.limits(NO_OPTIONS);
     const write = await resolveWrite(this.#calls.driver, sequenceOf(error), limits);
@@ -115,11 +115,11 @@ export class Leases {
   }
 
   /**
-   * Revokes all leases that this client renews, because it is closing. Their `lost` signals abort, and their keys are
-   * deleted at once if the cluster is reachable.
+   * Revokes all leases that this client renews. Called when the client closes. The leases' `lost` signals abort, and
+   * their keys are deleted at once if the cluster is reachable.
    */
   async endAll(): Promise<void> {
-    // Start in a microtask, so that `#ended` is already set when a `lost` listener asks for another lease.
+    // Defer the work to a microtask, so that `#ended` is set first: a `lost` listener may ask for a new lease.
     this.#ended ??= Promise.resolve().then(() => this.#endAll());
     await this.#ended;
   }
@@ -129,7 +129,7 @@ export class Leases {
     await this.#calls.awaited(Promise.allSettled([...farewells, this.#untilNoneIsUnderWay()]), FAREWELL);
   }
 
-  /** Waits until no grant or revocation is in progress. An aborted grant may add a revocation while this waits. */
+  /** Waits until no grant or revocation is in progress. It loops because a failed grant starts a new revocation. */
   async #untilNoneIsUnderWay(): Promise<void> {
     while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
   }
@@ -144,7 +144,10 @@ export class Leases {
     return loggable({ id: replyOf('leaseGrant', answer).lease, ttlMs });
   }
 
-  /** Restarts the lease's time to live and returns it in milliseconds. Rejects with LEASE_NOT_FOUND if it has ended. */
+  /**
+   * Renews the lease and returns its time to live in milliseconds. Rejects with LEASE_NOT_FOUND if the lease has
+   * expired or was revoked.
+   */
   async renew(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
     checkNames('call', options);
     const operation: Operation = { type: 'leaseRenew', ids: [int64('a lease', lease)] };
@@ -155,7 +158,7 @@ export class Leases {
     return ttlMs;
   }
 
-  /** Ends the lease and deletes its keys in one revision. Returns the number of deleted keys. */
+  /** Revokes the lease and deletes its keys in one revision. Returns the number of deleted keys. */
   async revoke(lease: bigint, options: CallOptions = NO_OPTIONS): Promise<number> {
     checkNames('call', options);
     const answer = await this.#calls.write(options, { type: 'leaseRevoke', id: int64('a lease', lease) });

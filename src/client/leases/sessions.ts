@@ -1,4 +1,4 @@
-/** Lists and closes the sessions of all clients, for operators. The SDK opens and renews its own session itself. */
+/** Lets operators list and close the sessions of all clients. The SDK manages its own session automatically. */
 import type { SessionInfo } from '../../wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { Calls } from '../requests/calls.ts';
@@ -15,7 +15,7 @@ export interface SessionState {
   readonly ttlMs: number;
   /** Time until the session expires. 0 means that it is due to expire, unless a renewal arrives first. */
   readonly remainingMs: number;
-  /** Number of replies that the cluster keeps for the client. */
+  /** Number of write replies that the cluster stores for this session, to deduplicate retries. */
   readonly replyCount: number;
   readonly replyBytes: number;
 }
@@ -25,7 +25,7 @@ const NO_OPTIONS = {};
 export class Sessions {
   readonly #calls: Calls;
 
-  /** Use `db.sessions`. */
+  /** Internal: programs use `db.sessions` instead. */
   constructor(calls: Calls) {
     this.#calls = calls;
   }
@@ -47,9 +47,11 @@ export class Sessions {
   }
 
   /**
-   * Ends a session and returns false if there was none. Rejects with SESSION_NOT_OWNED unless this client has the
-   * certificate, token or address that opened it. The session's client opens a new session with its next write, and
-   * cannot find out the outcome of writes that were in flight.
+   * Closes a session. Returns false if the session does not exist. Rejects with SESSION_NOT_OWNED unless this client
+   * has the same identity (certificate, token or address) as the client that opened the session.
+   *
+   * The client that used the session opens a new one with its next write. It can no longer look up the outcome of
+   * writes that were in flight.
    */
   async close(session: bigint, options: CallOptions = NO_OPTIONS): Promise<boolean> {
     checkNames('call', options);

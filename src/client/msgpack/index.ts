@@ -7,9 +7,9 @@ import type { Codec } from '../arguments/codec.ts';
 const OPTIONS = { useRecords: false, variableMapSize: true, moreTypes: true, copyBuffers: true };
 
 /**
- * Stores values as MessagePack: `db.withCodec(msgpack<Settings>())`. Unlike with `json()`, bytes, dates, bigints and
- * sets come back as they were, and so does `undefined` in an object. Maps come back as objects. The type is not
- * checked.
+ * Returns a codec that stores values as MessagePack: `db.withCodec(msgpack<Settings>())`. Unlike `json()`, it preserves
+ * bytes, dates, bigints, sets and `undefined` properties. Maps are decoded as plain objects. Decoded values are not
+ * validated against `T`.
  */
 export function msgpack<T>(): Codec<T> {
   const packr = new Packr(OPTIONS);

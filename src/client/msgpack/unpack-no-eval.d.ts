@@ -1,6 +1,4 @@
-/**
- * Types for the build of msgpackr's decoder that uses no `eval`, which web pages may forbid. It ships without types.
- */
+/** Declares types for msgpackr's `eval`-free decoder, which ships without them. Web pages may forbid `eval`. */
 declare module 'msgpackr/unpack-no-eval' {
   export { Unpackr } from 'msgpackr/unpack';
 }

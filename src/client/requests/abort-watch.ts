@@ -1,6 +1,6 @@
 /**
- * Adds one listener to each AbortSignal, however many calls use it, and removes it when the last of them is settled.
- * Node warns of a leak from the eleventh listener on.
+ * Shares one listener per AbortSignal among all calls that use the signal, because Node.js warns of a leak when a
+ * signal has more than ten listeners. The listener is removed when the last of these calls has completed.
  */
 type OnAbort = (reason: unknown) => void;
 

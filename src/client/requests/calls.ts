@@ -10,11 +10,12 @@ import type { Work } from '../engine/rules/work.ts';
 import type { CallOptions, ReadOptions } from '../arguments/options.ts';
 import { readAnswer } from './replies.ts';
 
-/** The smallest key. */
+/** The smallest valid key: a single zero byte. */
 const FIRST_KEY = Uint8Array.of(0);
 
 /**
- * The limits for cleanup requests of a lock, a lease or a closing client. They run even after the caller's deadline.
+ * The timeout and signal for cleanup requests, such as revoking a lease. They are independent of the caller's deadline
+ * and signal, so that cleanup still runs after a timeout or an abort.
  */
 export const FAREWELL: CallLimits = { timeoutMs: FAREWELL_MS, signal: undefined };
 
@@ -28,7 +29,10 @@ export class Calls {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Sends a write that can be refused under overload (wire/operations/write-priority.ts). `make` is not called if it is refused. */
+  /**
+   * Sends a write of a kind that may be refused under overload (wire/operations/write-priority.ts). If the client is
+   * overloaded, the write is refused without calling `make`.
+   */
   writeDeferrable(options: CallOptions, make: () => Operation): Promise<Answer> {
     return this.#begun(options, (limits) => this.driver.refusal(limits) ?? this.#write(make(), limits));
   }
@@ -46,8 +50,8 @@ export class Calls {
   }
 
   /**
-   * Calls `begin` and turns an exception into a rejection. An async function would do the same, but would keep its
-   * variables in memory until the answer arrives.
+   * Calls `begin` and turns an exception into a rejected promise. This is not an async function, because an async
+   * function would keep its variables in memory until the answer arrives.
    */
   #begun(options: CallOptions, begin: (limits: CallLimits) => Promise<Answer>): Promise<Answer> {
     try {
@@ -68,8 +72,9 @@ export class Calls {
   }
 
   /**
-   * Returns the store's current revision, and holds back this client's new writes until the answer arrives, so that
-   * they get later revisions. Otherwise a program that watches "from now on" and then writes could miss its own write.
+   * Returns the store's current revision. Until the answer arrives, this client's new writes are delayed, so that they
+   * get higher revisions. Otherwise a program that starts a watch at the current revision and then writes could miss
+   * its own write.
    */
   async presentBeforeWrites(key: Uint8Array, limits: CallLimits): Promise<number> {
     const letGo = this.driver.holdWrites();
@@ -84,7 +89,7 @@ export class Calls {
     return this.driver.start(workOf(options, query), limits);
   }
 
-  /** Waits until `work` settles, the timeout passes or the signal aborts. Only a failure of `work` rejects. */
+  /** Waits until `work` settles, the timeout passes or the signal aborts. Rejects only if `work` rejects. */
   async awaited(work: Promise<unknown>, { timeoutMs, signal }: CallLimits): Promise<void> {
     if (signal?.aborted === true) return;
     const undo: (() => void)[] = [];
@@ -99,7 +104,7 @@ export class Calls {
     }
   }
 
-  /** Waits, but not beyond the timeout or an abort. */
+  /** Sleeps for `pauseMs`, or until the timeout passes or the signal aborts if that happens sooner. */
   async pause(pauseMs: number, { timeoutMs, signal }: CallLimits): Promise<void> {
     await this.awaited(new Promise(() => {}), { timeoutMs: Math.min(pauseMs, timeoutMs), signal });
   }
@@ -108,7 +113,10 @@ export class Calls {
     return callLimits(options, this.timeoutMs);
   }
 
-  /** For a call that needs several requests: returns a function that gives the remaining time. */
+  /**
+   * Starts one deadline for a call that makes several requests. The returned function gives the remaining timeout and
+   * the signal for the next request, and throws TIMEOUT after the deadline.
+   */
   deadline(options: CallOptions): () => CallLimits {
     const { timeoutMs, signal } = this.limits(options);
     const deadline = this.driver.now() + timeoutMs;

@@ -1,4 +1,4 @@
-/** Connects the engine with promises, sockets and one timer. */
+/** Runs the request engine, which does no I/O itself, by connecting it to promises, sockets and one timer. */
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
 import type { ClientLimits } from '../../wire/messages/client-protocol.ts';
 import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
@@ -23,7 +23,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const NOTHING_TO_RELEASE = (): void => {};
 
-/** An open request. `cancel` does nothing once it is settled. */
+/** A pending request. `cancel` does nothing after the request has succeeded or failed. */
 export interface Call {
   readonly answer: Promise<Answer>;
   cancel(reason: unknown): void;
@@ -31,7 +31,7 @@ export interface Call {
 
 /** An open watch. */
 export interface Stream {
-  /** Reports that the caller has read this many bytes of changes, so that the node gets credit to send more. */
+  /** Reports that the program has read this many bytes of changes, so that flow control lets the node send more. */
   consumed(bytes: number): void;
   /** Ends the watch. */
   close(): void;
@@ -47,7 +47,7 @@ export class Driver {
   readonly #streams = new Map<WatchId, (news: WatchNews) => void>();
   readonly #aborts = new AbortWatch();
   #flushPlanned = false;
-  /** The rejected promise that all calls refused for overload in this turn share. */
+  /** One rejected promise, shared by all calls that are refused for overload in the same event-loop turn. */
   #refusal: Promise<never> | null = null;
   /** Watch notifications that have not been passed to their callbacks yet. */
   #news: WatchNews[] = [];
@@ -71,7 +71,7 @@ export class Driver {
     return this.#engine.limits;
   }
 
-  /** Monotonic milliseconds. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   now(): number {
     return this.#platform.now();
   }
@@ -91,9 +91,10 @@ export class Driver {
   }
 
   /**
-   * Returns a rejection with OVERLOADED if the engine would refuse a request now, and otherwise null. All refused calls
-   * of a turn share one error, because creating one for each would slow down an overloaded program further. While
-   * tracing is on, always returns null, so that each call is submitted, refused and traced separately.
+   * Returns a promise rejected with OVERLOADED if the engine would refuse a request now; otherwise returns null. Calls
+   * that are refused in the same event-loop turn share one error, because creating an error for each would slow down an
+   * overloaded program further. While tracing is on, this method always returns null, so that each call is submitted,
+   * refused and traced separately.
    */
   refusal({ timeoutMs }: CallLimits): Promise<never> | null {
     if (this.#engine.admits(timeoutMs, this.#platform.now()) || this.#platform.trace?.isOn() === true)
@@ -148,7 +149,7 @@ export class Driver {
     return signal === undefined ? NOTHING_TO_RELEASE : this.#aborts.watch(signal, run);
   }
 
-  /** Holds back writes that begin from now on, in their order, until the returned function is called. */
+  /** Delays all writes that start from now on, until the returned function is called. The writes keep their order. */
   holdWrites(): () => void {
     const hold = this.#engine.holdWrites();
     return () => {
@@ -157,7 +158,7 @@ export class Driver {
     };
   }
 
-  /** Opens a watch. `hear` is called with each batch of changes, each progress report, and the error that ends it. */
+  /** Opens a watch. `hear` is called with each batch of changes, each progress report, and the final error, if any. */
   watch(terms: WatchTerms, timeoutMs: number, hear: (news: WatchNews) => void): Stream {
     const id = this.#engine.watch(terms, timeoutMs, this.#platform.now());
     this.#streams.set(id, hear);
@@ -176,7 +177,10 @@ export class Driver {
     };
   }
 
-  /** Settles everything that is open and resolves when all sockets are closed. */
+  /**
+   * Fails all pending requests and watches with CLOSED, and closes the sockets. Resolves when they are closed, or after
+   * `FAREWELL_MS` at the latest.
+   */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -196,7 +200,7 @@ export class Driver {
     });
   }
 
-  /** Records that `resolve` has found the outcome of this write, so the cluster may drop the write's reply. */
+  /** Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored reply. */
   resolved(session: bigint, sequence: number): void {
     this.#engine.resolved(session, sequence);
   }
@@ -218,11 +222,11 @@ export class Driver {
     for (const connection of hangUps) this.#sockets.get(connection)?.close();
     for (const dial of dials) this.#dial(dial);
     this.#wakeAt(wakeAt);
-    // Settle the promises after the I/O above, since callers may then start new requests.
+    // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
     for (const settlement of settled) settle(settlement);
     if (news.length === 0) return;
-    // Notifying a hundred watchers takes a millisecond. If calls were just answered, defer the notifications to the
-    // next flush, so that the follow-up requests of those callers are sent first.
+    // If calls were just answered, defer the watch notifications to the end of the event-loop turn, so that the
+    // callers' follow-up requests are sent first. Notifying a hundred watchers would delay them by a millisecond.
     const callersGoOn = settled.length > 0 || this.#news.length > 0;
     for (const each of news) this.#news.push(each);
     if (callersGoOn) this.#planFlush();
@@ -274,7 +278,8 @@ export class Driver {
   }
 
   /**
-   * Sets the timer for the next drain. An earlier timer is kept: a needless drain is cheaper than resetting the timer.
+   * Sets the timer that wakes the engine. If the timer is already set for an earlier time, it is left alone, because
+   * one needless wake-up is cheaper than resetting the timer.
    */
   #wakeAt(wakeAt: number): void {
     if (wakeAt >= this.#timerAt && wakeAt !== Infinity) return;

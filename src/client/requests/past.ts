@@ -18,7 +18,7 @@ export function asOf(revision: number | null, read: GetQuery | ScanQuery, filter
 
 const PRESENT = 0;
 
-/** Returns the records of a get, in the order asked. */
+/** Extracts the records from the answer to a get, in the order of the requested keys; null for a missing key. */
 export function recordsOf(answer: Answer): readonly (KvRecord | null)[] {
   if (answer.type === 'answer' && answer.result.type === 'get') return answer.result.records;
   const { result } = answerOf('past', answer).result;
@@ -31,9 +31,9 @@ export interface Page {
   readonly records: readonly KvRecord[];
   /** Number of keys found. It equals `records.length`, except in a query that only counts. */
   readonly count: number;
-  /** The key after which (with `reverse`: before which) the next page begins; null on the last page. */
+  /** The key at which this page ends, so the next page continues past it; null on the last page. */
   readonly resume: Bytes | null;
-  /** The revision that the page shows. */
+  /** The revision at which the page was read. */
   readonly revision: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The functions of the platform that the SDK needs. `index.ts` and `index.browser.ts` pass them in; tests may pass
- * others.
+ * The platform functions that the SDK needs: sockets, timers, a clock and random numbers. `index.ts` supplies them for
+ * Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
 import type { ErrorCode } from '../../wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
@@ -8,17 +8,17 @@ import type { TlsOptions } from '../arguments/options.ts';
 
 export interface Platform {
   readonly openSocket: OpenSocket;
-  /** Runs at the end of this turn of the event loop. */
+  /** Calls `run` at the end of the current event-loop turn. */
   readonly endOfTurn: (run: () => void) => void;
-  /** Milliseconds of a monotonic clock. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   readonly now: () => number;
-  /** Runs once, after about `delayMs` (at most 2^31 - 1). The returned function cancels it. */
+  /** Calls `run` once, after about `delayMs` (at most 2^31 - 1). The returned function cancels the timer. */
   readonly schedule: (delayMs: number, run: () => void) => () => void;
   /** Returns a uniformly distributed random number in [0, 1). */
   readonly random: () => number;
   /** Returns the default text that identifies this program as the holder of a lock; may be empty. */
   readonly who: () => string;
-  /** Reports calls to monitoring. Missing in browsers. */
+  /** Reports SDK calls to tracing subscribers. Not available in browsers. */
   readonly trace?: CallTrace;
 }
 
@@ -30,18 +30,21 @@ export interface CallTrace {
 }
 
 export interface TracedCall {
-  /** For example `put` or `scan`. */
+  /** The name of the operation, such as `put` or `scan`. */
   readonly operation: string;
 }
 
 /** Credentials for a connection with TLS. */
 export interface Credentials {
-  /** The folder of the certificates, or their content. */
+  /** The path of a certificate folder, or the certificates themselves. */
   readonly tls: string | TlsOptions;
   readonly token: string | null;
 }
 
-/** Opens a WebSocket for binary frames. No event fires before it returns. `credentials` are for `wss:`. */
+/**
+ * Opens a WebSocket for binary frames. It must not call `events` before it has returned. `credentials` are used for
+ * `wss:` URLs.
+ */
 export type OpenSocket = (
   url: string,
   subprotocol: string,
@@ -52,21 +55,23 @@ export type OpenSocket = (
 export interface Socket {
   /** Sends a frame. Allowed only between `opened` and `closed`. The caller never modifies `frame` afterwards. */
   send(frame: Uint8Array): void;
-  /** Closes the socket in any state, and does not wait long for the other side. */
+  /** Closes the socket, in any state. It must not wait long for the peer to confirm. */
   close(): void;
 }
 
 export interface SocketEvents {
   opened(): void;
-  /** Some bytes have arrived, perhaps a part of a frame. Browsers cannot report this. */
+  /**
+   * Called when any bytes have arrived, even an incomplete frame. Never called in browsers, which cannot detect this.
+   */
   stirred(): void;
   /** Called with each complete binary frame. The socket must not reuse or modify `bytes` afterwards. */
   frame(bytes: Uint8Array): void;
   /** Called when the node has sent something other than a binary frame. */
   malformed(reason: string): void;
   /**
-   * Called exactly once, also for a socket that never opened. `code` classifies the cause, such as UNAUTHENTICATED; it
-   * defaults to UNAVAILABLE.
+   * Called exactly once when the socket has closed or has failed to open. `code` classifies the cause, such as
+   * UNAUTHENTICATED, and defaults to UNAVAILABLE.
    */
   closed(reason: string, code?: ErrorCode): void;
 }
@@ -112,7 +117,7 @@ export function platformWith<Timer>({
 }: Timers<Timer>): Pick<Platform, 'now' | 'random' | 'schedule' | 'who'> {
   return {
     now: () => performance.now(),
-    // Cryptographically secure, because session ids are derived from these numbers and must not be guessable.
+    // Use a cryptographically secure source, because session ids derive from these numbers and must not be guessable.
     random: () => (crypto.getRandomValues(new Uint32Array(1))[0] ?? 0) / 2 ** 32,
     schedule: (delayMs, run) => {
       const timer = setTimeout(run, delayMs);

@@ -1,4 +1,4 @@
-/** Converts the answers of nodes to results. */
+/** Converts the nodes' answers to the results that SDK methods return. */
 import type { AnyQueryResult, ReadLevel, Reply } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
@@ -17,7 +17,7 @@ export interface PutResult<Out = Uint8Array> {
 export interface DeleteResult<Out = Uint8Array> {
   /** Number of deleted keys. */
   readonly deleted: number;
-  /** The revision of the deletion, or the present one if there was nothing to delete. */
+  /** The revision of the deletion, or the store's current revision if there was nothing to delete. */
   readonly revision: number;
   /** The deleted records in key order; empty unless `returnPrevious` was set. */
   readonly previous: readonly Entry<Out>[];
@@ -32,19 +32,19 @@ export interface IncrementResult {
 export interface CompactResult {
   /** The oldest revision that can be read from now on. */
   readonly floor: number;
-  /** The present revision. */
+  /** The store's current revision. */
   readonly revision: number;
 }
 
-/** Facts about the answer to a read. */
+/** Metadata about the answer to a read. */
 export interface ReadFacts {
-  /** The revision that was read: `atRevision` if it was set. */
+  /** The revision that was read. It equals the `atRevision` option if that was set. */
   readonly revision: number;
   /** The term of the node that answered. */
   readonly term: number;
   /** The consistency level at which the read was served. */
   readonly level: ReadLevel;
-  /** The greatest possible age of the state in milliseconds; 0 if linearizable, undefined if unknown. */
+  /** An upper bound of how stale the result is, in milliseconds; 0 if linearizable, undefined if unknown. */
   readonly ageMs: number | undefined;
 }
 
@@ -52,7 +52,7 @@ export interface ReadResult<Out = Uint8Array> extends ReadFacts {
   readonly entry: Entry<Out> | undefined;
 }
 
-/** Returns the reply if it is of the expected type. Throws the error if the state machine refused the operation. */
+/** Extracts the reply to a write. Throws if the state machine refused the write, or if the reply has another type. */
 export function replyOf<T extends Reply['type']>(type: T, answer: Answer): Extract<Reply, { type: T }> {
   if (answer.type !== 'written') throw foreign(type);
   const { reply } = answer;

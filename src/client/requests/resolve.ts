@@ -19,8 +19,8 @@ import { WHOLE_STORE } from '../arguments/view.ts';
 
 export type ResolvedWrite =
   /**
-   * The write was applied. `result` is what a put, delete or increment would have returned. For a transaction it says
-   * whether the comparisons held, for a lease it has the id.
+   * The write was applied. For a put, delete or increment, `result` is what the call would have returned. For a
+   * transaction, `result` says whether the comparisons held. For a lease grant, it has the lease id.
    */
   | {
       readonly outcome: 'applied';
@@ -47,7 +47,7 @@ export function sequenceOf(operation: unknown): SequenceOf {
   const text = QuorateError.is(operation) ? operation.details.operation : operation;
   const match = typeof text === 'string' ? /^(\d{1,19})\/(\d{1,15})$/.exec(text) : null;
   if (match !== null) return { session: BigInt(match[1] ?? ''), sequence: Number(match[2]) };
-  // Rethrow an error that says that the session is gone: the cluster can no longer tell the outcome.
+  // If the write failed because its session is gone, rethrow that error: the outcome can no longer be looked up.
   if (QuorateError.is(operation) && isForgotten(operation)) throw operation;
   const message = 'only an error with details.operation can be resolved';
   throw new QuorateError('INVALID_ARGUMENT', message);

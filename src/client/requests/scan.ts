@@ -1,6 +1,6 @@
 /**
- * A scan as an async iterable. The next page is fetched while one is read. The first page determines the revision of
- * all others, so a scan shows one moment, however long it takes.
+ * Implements a scan as an async iterable. The next page is fetched while the program reads the current page. All pages
+ * are read at the revision of the first page, so the scan sees a consistent snapshot.
  */
 import type { Bytes, KeyRange, Query } from '../../wire/messages/client-protocol.ts';
 import type { ReadTerms, ScanTerms } from '../arguments/checked-options.ts';
@@ -13,7 +13,7 @@ import type { View } from '../arguments/view.ts';
 export interface ScanPlan {
   readonly range: KeyRange;
   readonly terms: ReadTerms & ScanTerms;
-  /** Asks for one page. */
+  /** Starts the request for one page. */
   readonly fetch: (query: Query, minRevision: number) => Call;
 }
 
@@ -22,7 +22,7 @@ interface Fetch {
   readonly at: number | null;
 }
 
-/** `plan` is called with the first iteration, so that invalid arguments are reported there. */
+/** Yields the entries of a scan. `plan` is not called until the loop starts, so invalid arguments throw in the loop. */
 export async function* scanPages<Out>(
   plan: () => ScanPlan,
   view: View<never, Out>,
@@ -30,7 +30,7 @@ export async function* scanPages<Out>(
   for await (const { records } of pagesOf(plan())) for (const record of records) yield view.entry(record);
 }
 
-/** Yields at least one page, and fetches the next one meanwhile. */
+/** Yields the pages of a scan, always at least one. Each page is prefetched while the caller reads the previous one. */
 export async function* pagesOf({ range, terms, fetch }: ScanPlan): AsyncGenerator<Page, void, undefined> {
   const { limit, minRevision, atRevision } = terms;
   let left = limit === 0 ? Infinity : limit;
@@ -46,7 +46,7 @@ export async function* pagesOf({ range, terms, fetch }: ScanPlan): AsyncGenerato
       if (page.resume !== null && left > 0) {
         const rest = beyond(range, page.resume, terms.reverse);
         const query = pageQuery(rest, terms, left, page.revision);
-        // A node that does not have this revision yet waits for it.
+        // Pass the scan's revision as `minRevision`, so that a lagging node waits until it has applied that revision.
         next = { call: fetch(query, Math.max(minRevision, page.revision)), at: page.revision };
         // Avoid an unhandled rejection of the prefetch. The loop throws the error when it reaches that page.
         next.call.answer.catch(() => {});
@@ -59,7 +59,8 @@ export async function* pagesOf({ range, terms, fetch }: ScanPlan): AsyncGenerato
 }
 
 /**
- * Counts a range page by page, since a page at an earlier revision or with a filter examines a limited number of keys.
+ * Counts the keys in a range. This can take several requests, because a node examines only a limited number of keys per
+ * request if the query has a filter or an earlier revision.
  */
 export async function countPages({ range, terms, fetch }: ScanPlan): Promise<number> {
   const { minRevision, atRevision } = terms;
@@ -88,7 +89,10 @@ function pageQuery(
   return asOf(atRevision, { type: 'scan', range, limit, reverse, keysOnly, countOnly: false }, filter);
 }
 
-/** Returns the rest of a range after `key`, or before it with `reverse`. The successor of a key is the key plus a 0. */
+/**
+ * Returns the part of a range after `key`, or before `key` if `reverse` is set. The smallest key after `key` is `key`
+ * followed by a zero byte.
+ */
 function beyond(range: KeyRange, key: Bytes, reverse: boolean): KeyRange {
   if (reverse) return { start: range.start, end: new Uint8Array(key) };
   const start = new Uint8Array(key.length + 1);

@@ -1,5 +1,6 @@
 /**
- * An async queue from a producer to one consuming loop. It has no bound of its own: watch credit limits the producer.
+ * An async queue between a watch and the loop that reads it. The queue needs no size limit, because the watch's flow
+ * control limits how much the node sends.
  */
 import type { QuorateError } from '../../wire/errors.ts';
 
@@ -21,7 +22,7 @@ export class Feed<T> {
     this.#wake();
   }
 
-  /** Replaces the last item, which was not read yet. */
+  /** Replaces the newest item in the queue, which must not be empty. */
   replaceLast(item: T): void {
     this.#items[this.#items.length - 1] = item;
   }
@@ -32,7 +33,7 @@ export class Feed<T> {
     this.#wake();
   }
 
-  /** Drops all items and ends the loop. */
+  /** Discards all queued items and stops the feed, so that `next` returns undefined. */
   stop(): void {
     this.#items.length = 0;
     this.#end = { error: null };

@@ -1,9 +1,9 @@
 /**
- * Measures how old a copy can be, by this program's clock alone. A linearizable read returns a revision that existed
- * when it was sent, or a later one. Once the copy has that revision, it contains everything that was acknowledged
- * before the read.
+ * Computes an upper bound of a cache's age, using only this program's clock. It repeats these steps:
  *
- *   asked ──► answered: revision 17 ──► the copy has 17: everything from before `asked` is in it ──► pause ──► asked …
+ * 1. Note the time T, and get the store's current revision R with a linearizable read.
+ * 2. Wait until the cache has reached R. It then contains every write that was acknowledged before T.
+ * 3. Measure the cache's age from T, and start over after a pause.
  */
 import type { Calls } from '../requests/calls.ts';
 
@@ -29,7 +29,7 @@ export class Freshness {
     void this.#ask();
   }
 
-  /** An upper bound of the cached copy's age in milliseconds; Infinity until the copy is first complete. */
+  /** An upper bound of the cached copy's age in milliseconds; Infinity until the initial load is complete. */
   get ageMs(): number {
     return this.#calls.driver.now() - this.#completeAt;
   }
@@ -60,7 +60,7 @@ export class Freshness {
       this.#open = { askedAt, revision };
       this.reached(this.#revision);
     } catch {
-      // A failed check is only retried later. The program notices it by the growing `ageMs`.
+      // Ignore the error and try again later. Meanwhile `ageMs` keeps growing, which shows the problem to the program.
       this.#askLater();
     }
   }

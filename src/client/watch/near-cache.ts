@@ -28,9 +28,9 @@ const CONFIRM_MS = 1_000;
 const CONFIRM_MS_MIN = 100;
 
 /**
- * A range of the store in memory, kept up to date by a watch. Reads need no request, and `ageMs` says how old the copy
- * may be. It always shows one complete revision. If the watch cannot continue because history is gone, the old copy
- * stays until a new one is complete.
+ * An in-memory copy of a key range, kept up to date by a watch. Reads send no request, and `ageMs` says how stale the
+ * copy may be. The copy always reflects exactly one revision. If the watch falls behind compaction, the cache reloads
+ * the range, and serves the old copy until the reload is complete.
  */
 export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #calls: Calls;
@@ -41,7 +41,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   readonly #bell = new Condition();
   readonly #freshness: Freshness;
   #entries: Map<string, Entry<Out>> | null = null;
-  /** A new copy that is not complete yet. */
+  /** The entries of the snapshot that is being loaded. They replace `#entries` when the last page has arrived. */
   #coming = new Map<string, Entry<Out>>();
   /** When the latest snapshot was requested, in monotonic milliseconds. */
   #askedAt = 0;
@@ -51,10 +51,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #changedAt = 0;
   #watch: Watch<Out> | null = null;
   #cancelPause: () => void = () => {};
-  /** Why the cache has ended. */
+  /** The error that closed the cache; null while the cache is open. */
   #end: QuorateError | null = null;
 
-  /** Use `db.cache`. */
+  /** Internal: programs call `db.cache` instead. */
   constructor(calls: Calls, view: View<never, Out>, range: Range, options: CacheOptions) {
     checkNames('cache', options);
     this.#calls = calls;
@@ -65,7 +65,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#freshness = new Freshness(calls, this.#bounds.start, this.#confirmMs);
   }
 
-  /** Resolves when the copy is complete. `db.cache` waits for it. */
+  /** Starts loading the range, and resolves when the initial load is complete. Called by `db.cache`. */
   async filled(options: CallOptions): Promise<void> {
     const { timeoutMs, signal } = options;
     void this.#follow(timeoutMs);
@@ -93,21 +93,21 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     return this.#held().size;
   }
 
-  /** Iterates over all entries in key order. They are of one revision. */
+  /** Iterates over all entries in key order. All entries are from the same revision. */
   [Symbol.iterator](): Iterator<Entry<Out>> {
     const held = this.#held();
     this.#ordered ??= [...held.values()].toSorted((a, b) => compareKeys(a.keyBytes, b.keyBytes));
     return this.#ordered[Symbol.iterator]();
   }
 
-  /** The revision that the copy shows. */
+  /** The revision up to which the cache has applied changes. */
   get revision(): number {
     return this.#revision;
   }
 
   /**
-   * An upper bound of the copy's age in milliseconds: the copy contains every write that was acknowledged longer ago.
-   * It grows while the cluster is unreachable; the program must decide what is too old.
+   * An upper bound of the cache's age in milliseconds: the cache contains every write that was acknowledged more than
+   * `ageMs` ago. The age grows while the cluster is unreachable, and the program must decide how much it tolerates.
    */
   get ageMs(): number {
     return this.#freshness.ageMs;
@@ -118,7 +118,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     return this.#watch?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
-  /** Resolves when the copy has reached `revision`. Pass the revision of a write to wait until the cache shows it. */
+  /** Resolves when the cache has reached `revision`. Pass the revision of a write to wait until the cache shows it. */
   async holds(revision: number, options: CallOptions = {}): Promise<void> {
     checkNames('call', options);
     wholeNumber('revision', revision, 0);
@@ -149,8 +149,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Yields the revision after each change, until the cache is closed. Changes that are faster than the loop are
-   * reported as one.
+   * Yields the cache's revision after each change, until the cache is closed. Changes that arrive while the loop body
+   * runs are reported together.
    */
   async *changes(): AsyncGenerator<number, void, undefined> {
     for (let seen = this.#changedAt; ; ) {
@@ -187,7 +187,10 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     this.#bell.ring();
   }
 
-  /** Runs one watch after the other, each beginning with a snapshot. `fillMs`: timeout for the first snapshot. */
+  /**
+   * Keeps the cache up to date with a watch. If the watch fails, starts a new watch from a new snapshot. `fillMs` is
+   * the timeout for the first snapshot.
+   */
   async #follow(fillMs: number | undefined): Promise<void> {
     while (this.#end === null) {
       this.#coming = new Map();
@@ -210,7 +213,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
     if (!QuorateError.is(error))
       return this.#over(new QuorateError('INTERNAL', String(error), { cause: error }));
     if (error.code === 'COMPACTED') return;
-    // Give up if the error is permanent or the cache was never filled; `db.cache` then rejects with the error.
+    // Close the cache if the error is permanent, or if the initial load failed (`db.cache` then rejects).
     if (!error.retryable || this.#entries === null) return this.#over(error);
     await new Promise<void>((resolve) => {
       const cancel = this.#calls.driver.schedule(this.#confirmMs, resolve);

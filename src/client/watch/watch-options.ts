@@ -1,4 +1,4 @@
-/** The options and batches of a watch. */
+/** The options of a watch, and the types of the batches and events that it yields. */
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { checkNames, flag, shown, TIMEOUT_MS_MAX, wholeNumber } from '../arguments/checked-options.ts';
@@ -7,44 +7,44 @@ import { WATCH_PROGRESS_MS } from '../engine/rules/timing.ts';
 
 export interface WatchOptions {
   /**
-   * How long it may take until the watch has begun, in milliseconds. Afterwards there is no timeout.
+   * Timeout for starting the watch, in milliseconds. A running watch has no timeout.
    *
    * @default the connection's `timeoutMs`
    */
   readonly timeoutMs?: number | undefined;
 
   /**
-   * Where the watch begins: with the changes of a revision, or `'snapshot'`: with the present records in batches of
-   * type `snapshot`.
+   * Where the watch starts. With a number, it starts with the changes of that revision. With `'snapshot'`, it first
+   * yields the current records in batches of type `snapshot`, and then the later changes.
    *
-   * @default now: includes every write that this client makes after the call
+   * @default now, which includes every write that this client makes after the call
    */
   readonly from?: number | 'snapshot' | undefined;
 
   /**
-   * Only puts or only deletes. A snapshot always has all records.
+   * Restricts the changes to `'puts'` or `'deletes'`. The filter does not apply to snapshot batches.
    *
    * @default 'all'
    */
   readonly filter?: WatchFilter | undefined;
 
   /**
-   * Also returns the record before each change.
+   * Includes in each event the key's record from before the change.
    *
    * @default false
    */
   readonly previous?: boolean | undefined;
 
   /**
-   * Also yields batches of type `progress`, which report the revision that an idle watch has reached. A number is their
-   * interval in milliseconds, at least 100; `true` means every 5 s.
+   * Also yields batches of type `progress`, which report the revision that an idle watch has reached. Pass the interval
+   * in milliseconds (at least 100), or `true` for every 5 s.
    *
    * @default false
    */
   readonly progress?: boolean | number | undefined;
 
   /**
-   * Ends the watch and its loop.
+   * Closes the watch when the signal aborts. The loop then ends without an error.
    *
    * @default none
    */
@@ -52,7 +52,7 @@ export interface WatchOptions {
 }
 
 export type WatchBatch<Out = Uint8Array> =
-  /** All changes of one revision in the range, in their order. */
+  /** All changes that one revision made in the watched range, in the order in which they were applied. */
   | {
       readonly type: 'changes';
       readonly revision: number;
@@ -68,7 +68,7 @@ export type WatchBatch<Out = Uint8Array> =
       readonly events: readonly WatchEvent<Out>[];
       readonly isLast: boolean;
     }
-  /** All changes up to `revision` were reported. */
+  /** A progress report: the watch has delivered all changes up to `revision`. */
   | { readonly type: 'progress'; readonly revision: number; readonly events: readonly [] };
 
 export type WatchEvent<Out = Uint8Array> =
@@ -76,7 +76,10 @@ export type WatchEvent<Out = Uint8Array> =
       readonly type: 'put';
       readonly key: string;
       readonly entry: Entry<Out>;
-      /** Undefined if there was no record, `previous` was not set, or history no longer has it. */
+      /**
+       * The record before this put. Undefined if the key was new, the `previous` option was not set, or the record was
+       * compacted.
+       */
       readonly previous: Entry<Out> | undefined;
     }
   | {
@@ -109,7 +112,7 @@ export function watchOptions(options: WatchOptions): CheckedWatchOptions {
     from: from === undefined ? 'now' : from === 'snapshot' ? from : wholeNumber('from', from, 1),
     filter,
     previous: flag('previous', options.previous, false),
-    // Capped, because a node closes the connection if it receives a larger interval.
+    // Cap the interval, because a node closes the connection if it receives a larger one.
     progressMs: Math.min(progressMs, TIMEOUT_MS_MAX),
     tellsProgress: progress !== false,
   };

@@ -34,16 +34,19 @@ interface Beginning {
 
 interface Told<Out> {
   readonly batch: WatchBatch<Out>;
-  /** Credit that the node gets back when the batch is read. */
+  /**
+   * The encoded size of the batch. Once the program has read the batch, flow control lets the node send this much more.
+   */
   readonly bytes: number;
 }
 
 /**
- * The changes in a range, revision by revision, for one `for await` loop. It begins with the call, not with the loop.
- * If its node fails, it continues on another one, without gaps or duplicates. A slow loop delays only its own watch.
- * Leaving the loop ends it; without a loop, call `close`. When the client is closed, the loop ends without an error.
+ * A stream of the changes in a key range, one batch per revision, for a single `for await` loop. The watch starts when
+ * `db.watch` is called, not when the loop starts. If its node fails, the watch continues on another node without gaps
+ * or duplicates. A slow loop delays only its own watch.
  *
- * The watch also ends when its signal aborts, or with COMPACTED if the history no longer has the next revision.
+ * Leaving the loop closes the watch. A program that never starts the loop must call `close`. The loop ends without an
+ * error when the client is closed or the watch's signal aborts. It throws COMPACTED if the next revision was compacted.
  */
 export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, AsyncDisposable {
   readonly #calls: Calls;
@@ -52,37 +55,37 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
   readonly #over = new AbortController();
   readonly #beginning: Promise<Beginning>;
   readonly #batches: AsyncGenerator<WatchBatch<Out>, void, undefined>;
-  /** Whether the client was closed before the call. Then the loop fails instead of ending. */
+  /** Whether the client was already closed when the watch was created. If so, the loop throws CLOSED. */
   readonly #isTooLate: boolean;
   #stream: Stream | null = null;
   #revision = 0;
   #release: () => void = () => {};
 
-  /** Use `db.watch`. */
+  /** Internal: programs call `db.watch` instead. */
   constructor(calls: Calls, view: View<never, Out>, target: Key | Range, options: WatchOptions) {
     this.#calls = calls;
     this.#view = view;
     this.#isTooLate = calls.driver.isClosed;
     this.#beginning = this.#begin(target, options);
-    // The loop and `begun` report this error.
+    // Avoid an unhandled rejection. If the start fails, the loop and `begun()` report the error.
     this.#beginning.catch(() => {});
     this.#batches = this.#run();
   }
 
   /**
-   * Resolves with the first revision whose changes the loop will see. Every later write will be seen. Rejects if the
-   * watch could not begin.
+   * Resolves, once the watch has started, with the first revision whose changes it reports. The watch reports the
+   * changes of that revision and of all later revisions. Rejects if the watch could not start.
    */
   async begun(): Promise<number> {
     return (await this.#beginning).from;
   }
 
-  /** Returns the node that serves the watch, for how long, and the last complete revision. */
+  /** Returns which node serves the watch, how long it has done so, and the last revision that was fully received. */
   status(): WatchStatus {
     return this.#stream?.status() ?? { node: null, attachedMs: 0, revision: this.#revision };
   }
 
-  /** Ends the loop, also while it waits. */
+  /** Closes the watch and ends its loop, even if the loop is waiting for a batch. */
   close(): void {
     if (this.#over.signal.aborted) return;
     this.#over.abort();
@@ -99,8 +102,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     return {
       next: () => this.#batches.next(),
       return: async () => {
-        // Close before `return()`: a generator that has not started skips its `finally` block, and a generator that is
-        // waiting for a batch would keep waiting.
+        // Close the watch here instead of relying on the generator's `finally` block. `return()` skips that block if
+        // the generator has not started, and would hang if the generator is waiting for a batch.
         this.close();
         return await this.#batches.return();
       },
@@ -143,7 +146,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#hear(news, tellsProgress));
   }
 
-  /** Queues news for the loop. Events are copied at once, so that a queued event does not keep its frame in memory. */
+  /** Queues a notification for the loop. Events are copied at once, so that they do not keep their frame in memory. */
   #hear(news: WatchNews, tellsProgress: boolean): void {
     switch (news.type) {
       case 'ended':
@@ -156,7 +159,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
       case 'progress': {
         if (!tellsProgress) return;
         const told = { batch: { type: 'progress', revision: news.revision, events: [] }, bytes: 0 } as const;
-        // Only the newest progress matters.
+        // Replace an unread progress batch instead of queueing another, because only the newest one matters.
         if (this.#feed.last?.batch.type === 'progress') this.#feed.replaceLast(told);
         else this.#feed.push(told);
       }
@@ -181,7 +184,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
           if (this.#over.signal.aborted) return;
           yield this.#snapshotBatch(page);
         }
-        // No timeout here: `timeoutMs` only limits the start of the watch, and the snapshot was already delivered.
+        // Open the watch without a timeout: `timeoutMs` limits only the start, which ended with the snapshot.
         this.#open(plan, from, Infinity);
       }
       for (;;) {
@@ -192,7 +195,7 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
         yield told.batch;
       }
     } catch (error) {
-      // An error after the end of the watch or of the client is not reported.
+      // Swallow the error if the program has closed the watch, or has closed the client while the watch was open.
       const isClosed = QuorateError.is(error) && error.code === 'CLOSED' && !this.#isTooLate;
       if (!this.#over.signal.aborted && !isClosed) throw error;
     } finally {

@@ -13,37 +13,40 @@ import { keyOf, type Request } from '../state/request.ts';
 import type { Routes } from '../state/routing.ts';
 import type { Millis } from '../rules/timing.ts';
 
-/** The blockers of one key, and the later writes that wait for them. */
+/**
+ * The state of one key: its blockers (earlier writes that await a retry or are in flight on another connection), and
+ * the later writes that wait for the blockers.
+ */
 interface Line {
   readonly blockers: Set<Request>;
-  /** Writes that were never sent. All are later than the blockers, and stay here until the key has no blocker left. */
+  /** Later writes to the key that were never sent. They stay here until `blockers` is empty. */
   readonly waiting: Lane;
-  /** The latest retry time of any blocker of this key. */
+  /** The latest time for which a retry of any write in `blockers` was scheduled. */
   goesAt: Millis;
 }
 
 export class KeyOrder {
   /**
-   * The leader view of the connection that carries writes; null if there is no such connection. Compared by identity,
-   * so a new report about the leader counts as a change of connection.
+   * Identifies the connection that currently carries writes, by its node's latest report about the leader; null if
+   * there is no such connection. The object is compared by identity, so a new report counts as a change of connection.
    */
   #way: LeaderView | null = null;
-  /** An entry for each key that has blockers. `letGo` removes the entry after the last blocker is gone. */
+  /** The keys whose new writes must wait for earlier writes. `letGo` removes a key once the wait is over. */
   readonly #lines = new Map<string, Line>();
-  /** Keys that have no blocker left, so that their waiting writes can be sent. */
+  /** Keys whose earlier writes no longer block, so that `letGo` can release the writes that waited. */
   #free: string[] = [];
 
   /**
-   * Records which connection carries writes from now on. If it has changed, returns all writes in flight; those that
-   * belong to a session become blockers.
+   * Records which connection carries writes from now on. If the connection has changed, returns all writes in flight.
+   * Those that belong to a session then block later writes to their keys.
    */
   follow({ way: link }: Routes, open: OpenRequests): readonly Request[] {
     const way = link?.view ?? null;
     if (way === this.#way) return [];
     this.#way = way;
     const before = open.all(({ work, place }) => work.kind === 'write' && place.at === 'inFlight');
-    // A write without a session does not become a blocker, because it cannot move to another node unless its node
-    // refuses it. Later writes to its key might otherwise wait until their deadline.
+    // Only writes in a session block later writes to their key. A write without a session cannot be moved away from a
+    // silent node, so it could block them until their deadlines.
     for (const request of before) if (request.slot !== null) this.block(request);
     return before;
   }
@@ -56,7 +59,7 @@ export class KeyOrder {
   }
 
   block(request: Request): void {
-    // A write refused with NO_SPACE does not block its key: a later deletion may be needed to free the space.
+    // A write refused with NO_SPACE does not block later writes to its key: one may be a deletion that frees space.
     if (request.bestError?.code === 'NO_SPACE') return this.unblock(request);
     const key = keyOf(request);
     if (key === null) return;
@@ -67,8 +70,8 @@ export class KeyOrder {
   }
 
   /**
-   * Returns the time at which to retry a write: `at`, or the retry time of earlier blockers of its key if that is
-   * later. A write that woke up before those blockers would wait for them, with no timer to wake it again.
+   * Returns when to retry a write: at `at`, but not before the retries already scheduled for the same key. If the write
+   * woke up first, it would have to wait for those retries, and no timer would wake it again.
    */
   turnOf(request: Request, at: Millis): Millis {
     const line = this.#lines.get(keyOf(request) ?? '');
@@ -85,8 +88,8 @@ export class KeyOrder {
   }
 
   /**
-   * Whether the write must wait for earlier writes to its key. If so, a write that was never sent is moved to the key's
-   * waiting lane.
+   * Whether the write must wait for earlier writes to its key. If it must wait and was never sent, it is also moved to
+   * a separate queue for that key.
    */
   holds(request: Request): boolean {
     const line = this.#lines.size === 0 ? undefined : this.#lines.get(keyOf(request) ?? '');
@@ -100,7 +103,7 @@ export class KeyOrder {
     return false;
   }
 
-  /** Moves writes that no longer have to wait to `lane`. Returns false if there are none. */
+  /** Moves the writes that no longer wait for earlier writes into the queue `lane`. Returns false if there are none. */
   letGo(lane: Lane): boolean {
     let someGo = false;
     for (const key of this.#free.splice(0)) {
@@ -115,9 +118,11 @@ export class KeyOrder {
 }
 
 /**
- * Whether the write `by` must wait for the blocker in the first argument. It waits for earlier writes, except where
- * that could deadlock: a blocker that has no sequence number, or a higher one in the same session, may be unable to
- * proceed until the sequence number of `by` is settled.
+ * Whether the write `by` must wait for the first argument, another write to the same key. Normally `by` waits for every
+ * earlier write.
+ *
+ * The exception avoids a deadlock. If `by` has a sequence number, it does not wait for a write that has none, or that
+ * has a higher one in the same session. Such a write may be unable to proceed until `by` has completed.
  */
 function isAwaited({ id, slot }: Request, by: Request): boolean {
   if (id >= by.id || by.slot === null) return id < by.id;

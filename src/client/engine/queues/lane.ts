@@ -1,6 +1,7 @@
 /**
- * A doubly linked queue of requests, from which any request can be removed. The pointers are fields of the requests and
- * are cleared on removal. A Set would keep settled requests in memory (open-requests.ts explains why).
+ * A lane is a queue of requests. It is a doubly linked list, so a request can be removed from any position. The
+ * pointers are fields of the requests. A Set is not used because its discarded hash tables would keep completed
+ * requests in memory (see state/open-requests.ts).
  */
 import type { Request } from '../state/request.ts';
 
@@ -17,7 +18,7 @@ export class Lane {
     return this.#first;
   }
 
-  /** Inserts `request` in front of `behind`, which must be in this lane; at the end if `behind` is null. */
+  /** Inserts `request` in front of the request `behind`, which must be in this queue. Appends if `behind` is null. */
   push(request: Request, behind: Request | null = null): void {
     const before = behind === null ? this.#last : behind.before;
     request.lane = this;
@@ -30,7 +31,7 @@ export class Lane {
     this.#size += 1;
   }
 
-  /** Moves all requests of another lane here, in the order of their arrival. */
+  /** Moves all requests from `other` into this queue, merging the two by arrival order. */
   join(other: Lane): void {
     let behind = this.#first;
     for (const request of other) {
@@ -40,7 +41,7 @@ export class Lane {
     }
   }
 
-  /** Removes a request, which must be in this lane. */
+  /** Removes a request, which must be in this queue. */
   remove(request: Request): void {
     const { before, behind } = request;
     if (before === null) this.#first = behind;
@@ -64,7 +65,7 @@ export class Lane {
   }
 }
 
-/** Iterates over two lanes in the order of arrival. Skips the rest of `other` once `mayGo` returns false. */
+/** Iterates over two queues, merged by arrival order. Skips the rest of `other` once `mayGo` returns false. */
 export function* inTurn(one: Lane, other: Lane, mayGo: () => boolean): Generator<Request> {
   let [first, second] = [one.first, other.first];
   for (;;) {
@@ -75,7 +76,7 @@ export function* inTurn(one: Lane, other: Lane, mayGo: () => boolean): Generator
     }
     const request = isSecond ? second : first;
     if (request === null) return;
-    // Advance before yielding, because the consumer may remove the request from its lane.
+    // Advance before yielding, because the consumer may remove the request from its queue.
     if (isSecond) second = request.behind;
     else first = request.behind;
     yield request;

@@ -1,15 +1,16 @@
 /**
- * Keeps the retry of a write from undoing a later write to the same key. A refused write is retried after a delay, and
- * a write that was sent to a former leader is retried at the next leader. If a later write to its key may have been
- * applied meanwhile, the earlier write fails instead:
+ * Prevents the retry of a write from undoing a later write to the same key. If the later write may already have been
+ * applied, it has *overtaken* the earlier write, which then fails instead of being retried:
  *
- *   put a       refused: OVERLOADED ── 50 ms ──►  fails with not-applied. Sent again, it would restore `a`
+ *   put a       refused: OVERLOADED ── 50 ms ──►  fails as not-applied, because a retry would restore `a`
  *   delete a    ────────► applied
  *
- * Normally later writes to a key wait for an earlier write (key-order.ts). This file covers the exceptions: later
- * writes that were already in flight, writes without a session, and deletions while a full disk refuses puts. Two
- * increments never conflict. Transactions and range deletions are always retried: most transactions are protected by
- * their conditions, so failing them would be needless.
+ * Normally a later write waits for earlier writes to its key (key-order.ts). This file covers the cases in which it
+ * does not wait: it was already in flight, the writes have no session, or it is a deletion while a full disk refuses
+ * puts.
+ *
+ * Two increments never conflict. Transactions and range deletions are always retried: most transactions are protected
+ * by their conditions, so failing them would be needless.
  */
 import { isTicket, kindOf } from '../../../wire/operations/acknowledged-operation.ts';
 import { KIND } from '../../../wire/operations/operation-kinds.ts';
@@ -18,16 +19,16 @@ import { keyOf, type Request } from '../state/request.ts';
 
 export class Overtaking {
   #sends = 0;
-  /** Writes that may need a retry and that a later write can therefore overtake, by key. */
+  /** Writes that may need a retry, by key. A later write to the same key can make such a retry unsafe. */
   readonly #byKey = new Map<string, Set<Request>>();
   /**
-   * An index of the writes in flight by key; it may also hold writes that have just been refused. It is built only when
-   * a write needs a retry and is null otherwise, so that normal writes pay nothing for it.
+   * The writes in flight, by key. It may also contain writes that have just been refused. The index is built only when
+   * a write needs a retry, and is null otherwise, so that it costs nothing in normal operation.
    */
   #inFlight: Map<string, Set<Request>> | null = null;
   /**
-   * The index `#inFlight` is kept at least until `#sends` passes this value, so that occasional refusals do not rebuild
-   * it again and again.
+   * The `#inFlight` index is kept at least until the counter `#sends` passes this value. Dropping it sooner would mean
+   * rebuilding it for every occasional refusal.
    */
   #keptUntil = 0;
 
@@ -39,14 +40,14 @@ export class Overtaking {
     if (this.#inFlight !== null && isPlain(request)) insert(this.#inFlight, request);
   }
 
-  /** Records that the write was not applied. Any write that was sent after it may have been applied. */
+  /** Records that a node refused the write. Any write that was sent after it may now be applied before its retry. */
   refused(request: Request): void {
     this.#keep(request, request.sentAs);
   }
 
   /**
-   * Records that the outcome of the write is unknown. Only writes that are sent from now on can overtake it, because
-   * writes already sent on its connection keep their order.
+   * Records that the write may be retried although its outcome is unknown. Only writes that are sent from now on can be
+   * applied before it, because the writes already sent on its connection keep their order.
    */
   markUnknown(request: Request): void {
     this.#keep(request, this.#sends);
@@ -67,8 +68,8 @@ export class Overtaking {
   }
 
   /**
-   * Whether a retry must wait because a later write to the same key is in flight. If that write is applied, the retry
-   * is dropped. If it is refused too, as by a stopping node, both are sent again in order.
+   * Whether a retry must wait because a later write to the same key is in flight. If the later write is applied, the
+   * retry is dropped. If the later write is refused too, both writes are sent again in their original order.
    */
   mustWait(request: Request, open: OpenRequests): boolean {
     if (request.behindSend === null) return false;
@@ -121,7 +122,10 @@ function isPassed(earlier: Request, later: Request): boolean {
   );
 }
 
-/** Whether the request writes exactly one key that the client knows. A ticket's key is chosen by the cluster. */
+/**
+ * Whether the request writes exactly one key that the client knows in advance. That excludes a put with the `ticket`
+ * option, because the cluster appends a revision to its key.
+ */
 function isPlain(request: Request): boolean {
   return keyOf(request) !== null && request.work.kind === 'write' && !isTicket(request.work.operation);
 }

@@ -1,19 +1,19 @@
 import type { Millis } from '../rules/timing.ts';
 
 /**
- * Estimates how long a new request would wait in the client's queue, from the rate at which requests leave it. The rate
- * is measured only while the queue is not empty and is moving. A stalled queue suggests a missing leader rather than
- * overload, so the estimate then uses an optimistic fixed rate.
+ * Estimates how long a new request would wait in the client's send queue, from the rate at which requests leave the
+ * queue. The rate is measured only while the queue is non-empty and moving. If the queue is stalled, the estimate uses
+ * a fixed optimistic rate, because a stall suggests a missing leader rather than overload.
  */
 
-/** Requests per millisecond assumed while there is no measurement: roughly a cluster on good machines. */
+/** The rate assumed until one is measured, in requests per millisecond. It is typical of a cluster on fast machines. */
 const BEST_PER_MS = 8;
-/** The measured rate is used only after this time and this many dequeued requests; before, it is mostly noise. */
+/** The measured rate is mostly noise until it covers this much time and `KNOWN_AFTER_LEFT` dequeued requests. */
 const KNOWN_AFTER_MS = 100;
 const KNOWN_AFTER_LEFT = 64;
 /** If no request leaves the queue for this long, the queue counts as stalled rather than overloaded. */
 const STALLED_AFTER_MS = 1_000;
-/** When the measurement spans this long, its weight is halved, so that the estimate follows changes in the rate. */
+/** When the measurement covers this much time, its duration and count are halved, so that old samples fade out. */
 const HALVED_AFTER_MS = 1_000;
 
 export class QueuePace {
@@ -21,7 +21,10 @@ export class QueuePace {
   #left = 0;
   #lastLeftAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** Updates the rate. `left`: requests that left the queue since the previous turn. `waiting`: requests in it now. */
+  /**
+   * Updates the measured rate. `left` is the number of requests that have left the queue since the previous call, and
+   * `waiting` is the number that are still in it.
+   */
   turn(left: number, waiting: number, now: Millis): void {
     if (waiting === 0 || (left > 0 && this.#isStalled(now))) {
       this.#since = now;
@@ -36,7 +39,7 @@ export class QueuePace {
     this.#left /= 2;
   }
 
-  /** Returns the expected waiting time behind this many requests. */
+  /** Returns how long a new request is expected to wait if `waiting` requests are ahead of it. */
   waitMs(waiting: number, now: Millis): Millis {
     const elapsedMs = now - this.#since;
     const isKnown = elapsedMs >= KNOWN_AFTER_MS && this.#left >= KNOWN_AFTER_LEFT;

@@ -1,6 +1,7 @@
 /**
- * The queues of requests that are not in flight: those that are ready to send, in the order of arrival, and those that
- * wait for a retry. Count, bytes and expected wait are limited, so a program that outpaces the cluster gets OVERLOADED.
+ * Queues the requests that are not in flight: those that are ready to send, and those that wait for a retry. The number
+ * of requests, their total size and their expected wait are limited. A program that submits requests faster than the
+ * cluster handles them gets OVERLOADED.
  */
 import { KeyOrder } from './key-order.ts';
 import { inTurn, Lane } from './lane.ts';
@@ -17,27 +18,27 @@ export class WaitingRoom {
   readonly #aheadLane = new Lane();
   readonly #leaderLane = new Lane();
   /**
-   * Writes without a sequence number. They have their own lane so that all of them, thousands under overload, can be
-   * skipped at once while the session has no free number.
+   * Writes that have no session sequence number yet. They have their own queue so that dispatch can skip all of them at
+   * once (thousands under overload) while the session has no free number.
    */
   readonly #unnumberedLane = new Lane();
   readonly #anyLane = new Lane();
   readonly #delayed = new Lane();
-  /** Requests that wait for a retry token (RetryBudget). */
+  /** Requests whose retry is postponed until the retry budget (a token bucket) has a token for them. */
   readonly #tokenless = new Lane();
   readonly #open: OpenRequests;
   #bytes = 0;
   #arrivals = 0;
   #lastHold = 0;
-  /** The calls of `holdWrites` that are still in force, oldest first. */
+  /** The handles of the `holdWrites` calls that have not been released yet, oldest first. */
   readonly #holds = new Set<number>();
-  /** Writes that `holdWrites` holds back, each with the number of the latest hold at the time of its arrival. */
+  /** The writes that `holdWrites` is delaying. Each maps to the newest `holdWrites` handle at the time it arrived. */
   readonly #heldBack = new Map<Request, number>();
   readonly order = new KeyOrder();
   readonly #pace = new QueuePace();
   /** Number of queued requests, including writes that wait for earlier writes to the same key (key-order.ts). */
   #queued = 0;
-  /** Requests that left the queue since the last turn. */
+  /** Number of requests that have left the queue since `#pace` (the measured dequeue rate) was last updated. */
   #left = 0;
 
   constructor(open: OpenRequests) {
@@ -45,9 +46,9 @@ export class WaitingRoom {
   }
 
   /**
-   * Yields the queues in the order in which they are sent: urgent requests, requests for the leader, then reads that
-   * any node can serve. Those reads have their own queue so that a full leader does not block them. `hasNumber` returns
-   * whether another write can get a sequence number now.
+   * Yields the queues in sending order: urgent requests, then requests for the leader, then reads that any node can
+   * serve. These reads have their own queue so that they do not wait when the leader's connection is full. `hasNumber`
+   * returns whether the session has a sequence number for another write.
    */
   *lines(hasNumber: () => boolean): Generator<Iterable<Request>> {
     yield this.#aheadLane;
@@ -56,7 +57,7 @@ export class WaitingRoom {
     yield this.#anyLane;
   }
 
-  /** Whether a write waits for a session, or for a free sequence number. */
+  /** Whether any queued write is waiting for a session to open or for a free sequence number. */
   get someLacksSession(): boolean {
     return this.#unnumberedLane.size > 0;
   }
@@ -69,7 +70,7 @@ export class WaitingRoom {
     return this.#queued + this.#delayed.size + this.#tokenless.size;
   }
 
-  /** Whether a new request is accepted, given the queue's size and expected wait. Retries are never checked. */
+  /** Whether to accept a new request, given the queue's size and expected wait. Retries bypass this check. */
   admits(timeoutMs: Millis, now: Millis): boolean {
     if (this.size === 0) return true;
     if (this.size >= WAITING_MAX || this.#bytes >= WAITING_BYTES_MAX) return false;
@@ -77,14 +78,17 @@ export class WaitingRoom {
   }
 
   /**
-   * Whether there is room for a request that bypasses `admits` (see `isNeverRefused`). Its limit is twice
-   * `WAITING_MAX`, or three times for an urgent request.
+   * Whether the queue can take a request that is exempt from the normal overload check (see `isNeverRefused`). The
+   * limit for such requests is twice `WAITING_MAX`, or three times `WAITING_MAX` for urgent requests.
    */
   hasRoomFor(work: Work): boolean {
     return this.size < (isUrgent(work) ? 3 : 2) * WAITING_MAX;
   }
 
-  /** Holds back writes that arrive from now on, until this hold and all older ones are released. */
+  /**
+   * Delays all writes that arrive from now on, and returns a handle. The writes are sent once `letWritesGo` has been
+   * called with this handle and with all older handles.
+   */
   holdWrites(): number {
     this.#lastHold += 1;
     this.#holds.add(this.#lastHold);
@@ -147,7 +151,7 @@ export class WaitingRoom {
     this.#left += 1;
   }
 
-  /** Queues the requests whose delay is over. Called in every turn. */
+  /** Queues the requests whose retry delay is over, and updates the measured rate at which the queue empties. */
   turn(now: Millis, budget: RetryBudget): void {
     this.#pace.turn(this.#left, this.#queued, now);
     this.#left = 0;
@@ -161,7 +165,7 @@ export class WaitingRoom {
     }
   }
 
-  /** Queues at once the delayed requests that satisfy `concerned`. */
+  /** Cuts short the retry delay of the requests that match the predicate `concerned`, and queues them for sending. */
   endDelaysOf(concerned: (request: Request) => boolean): void {
     for (const lane of [this.#delayed, this.#tokenless]) {
       for (const request of lane) if (concerned(request)) this.#endDelay(request);

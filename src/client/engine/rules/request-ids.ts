@@ -16,7 +16,7 @@ export class RequestIds {
     this.#next = first;
   }
 
-  /** Returns the next id, wrapping around at the end of the range and skipping ids that `open` still has. */
+  /** Returns the next id that is not in use according to `open`. Wraps around at the end of the range. */
   take(open: { has(id: number): boolean }): number {
     while (open.has(this.#next)) this.#next = this.#after(this.#next);
     const id = this.#next;

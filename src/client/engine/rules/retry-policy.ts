@@ -14,8 +14,8 @@ import {
 export type Random = () => number;
 
 /**
- * Returns the delay before a retry: exponential backoff with full jitter, so that clients that failed together spread
- * out.
+ * Returns the delay before a retry: exponential backoff with full jitter. The jitter keeps clients that failed at the
+ * same time from retrying at the same time.
  */
 export function retryDelayMs(attempt: number, random: Random): Millis {
   return random() * doubled(RETRY_BASE_MS, attempt, RETRY_CAP_MS);

@@ -1,8 +1,9 @@
 import type { Millis } from './timing.ts';
 
 /**
- * Stores one time for each place of a table, and finds the places that are due. It is a binary tree in which each inner
- * node holds the minimum of its children, so an update takes O(log n) and a search visits only subtrees that are due.
+ * Stores a due time for each slot (`place`) of a table, and finds the slots that are due. It is a binary tree in which
+ * each inner node holds the minimum of its children. An update takes O(log n), and a search visits only subtrees that
+ * contain a due slot.
  */
 
 export class Timetable {
@@ -10,18 +11,18 @@ export class Timetable {
   readonly #times: Float64Array;
   readonly #places: number;
 
-  /** `places` must be a power of two. */
+  /** `places` is the number of slots, and must be a power of two. */
   constructor(places: number) {
     this.#places = places;
     this.#times = new Float64Array(2 * places).fill(Infinity);
   }
 
-  /** Returns the time that is set for `place`; Infinity if none is. */
+  /** Returns the due time of the slot with index `place`; Infinity if it has none. */
   at(place: number): Millis {
     return this.#time(this.#places + place);
   }
 
-  /** The earliest time of all places; Infinity if none is set. */
+  /** The earliest due time of all slots; Infinity if no slot has one. */
   get next(): Millis {
     return this.#time(1);
   }
@@ -36,7 +37,7 @@ export class Timetable {
     }
   }
 
-  /** Returns every place whose time has come. */
+  /** Returns the indexes of all slots that are due at `now`. `from` is the root of the subtree to search. */
   dueBy(now: Millis, from = 1): number[] {
     if (this.#time(from) > now) return [];
     if (from >= this.#places) return [from - this.#places];

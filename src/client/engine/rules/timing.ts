@@ -1,50 +1,51 @@
 /** The engine's timeouts and limits, with their reasons. Times are in milliseconds. */
 
 /**
- * When a silent connection is given up. After 5 s at the latest its requests are settled or continue elsewhere:
+ * Timeouts that detect an unresponsive node. Together they close its connection within 5 s:
  *
- *   last frame ──► ping ──────────────► suspect ─────────────────────────► dead
- *                  idle: +1,500         +500: no new requests there,       +3,000: closed; writes in
- *                  busy: +500           reads move to another node         flight are `unknown`
+ *   PING_IDLE_MS  after the last frame   an idle connection is pinged
+ *   PING_BUSY_MS  after the last frame   a connection with requests or watches is pinged
+ *   SUSPECT_MS    after the ping         the node gets no new requests, and its reads move to another node
+ *   DEAD_MS       after the ping         the connection is closed, and its requests are retried or fail
  */
 export const PING_IDLE_MS = 1_500;
 export const PING_BUSY_MS = 500;
 export const SUSPECT_MS = 500;
 export const DEAD_MS = 3_000;
 /**
- * Longest interval between pings, even while the node keeps sending. A node disconnects a client that sends nothing for
- * 30 s, which would otherwise hit clients that only receive watch events.
+ * Longest interval between pings, even while the node keeps sending. A node disconnects clients that send nothing for
+ * 30 s. Without these pings, it would disconnect a client that only receives watch events.
  */
 export const PING_HEARD_MS = 10_000;
 
 /**
- * Timeout from the start of connecting to the node's welcome message. It is long because a busy node welcomes its
- * clients one after the other: clients that gave up and reconnected would make that queue longer.
+ * Timeout for connecting to a node, including the handshake. It is long because a busy node handles handshakes one
+ * after the other, and clients that gave up and reconnected would only add to its backlog.
  */
 export const DIAL_MS = 10_000;
 
 /**
- * Delay before connecting to a newly discovered member. Short commands finish sooner and so avoid the DNS lookup, which
- * takes ten seconds without a name server and keeps Node.js from exiting meanwhile.
+ * Delay before connecting to a newly discovered member. A short-lived program exits within this time and so never looks
+ * up the member's name. If no name server answers, that DNS lookup takes ten seconds and keeps Node.js from exiting.
  */
 export const DISCOVERED_MS = 250;
 
 /**
- * Pauses between attempts to connect to an endpoint. The upper bound is low, so that clients are back soon after a
- * network has healed.
+ * Base and upper bound of the backoff between attempts to connect. The upper bound is low so that clients reconnect
+ * soon after a network outage.
  */
 export const REDIAL_BASE_MS = 25;
 export const REDIAL_CAP_MS = 1_000;
-/** Pause after a refusal that is unlikely to change, such as another cluster or protocol. */
+/** Delay before reconnecting after a permanent refusal, such as WRONG_CLUSTER or PROTOCOL_MISMATCH. */
 export const REDIAL_REFUSED_MS = 5_000;
-/** Pause after a node said goodbye, which needs time to stop and to restart. */
+/** Delay before reconnecting to a node that has announced its shutdown. The node needs time to stop and restart. */
 export const REDIAL_LEFT_MS = 300;
 /** A connection that has lasted this long resets the reconnect backoff to its minimum. */
 export const SETTLED_CONNECTION_MS = 1_000;
 
 /**
- * Pauses before a request is repeated: doubling, with full jitter (AWS Architecture Blog, "Exponential Backoff And
- * Jitter").
+ * Base and upper bound of the exponential backoff before a request is retried. The backoff uses full jitter (AWS
+ * Architecture Blog, "Exponential Backoff And Jitter").
  */
 export const RETRY_BASE_MS = 20;
 export const RETRY_CAP_MS = 500;
@@ -53,37 +54,38 @@ const MOVE_SHARE = 1 / 3;
 export const MOVE_MIN_MS = 750;
 
 /**
- * Returns how long to wait for an answer before a request moves to another node: a third of its remaining time, and at
- * least `MOVE_MIN_MS`, which covers a typical election.
+ * Returns how long to wait for an answer before resending a request to another node. That is a third of the request's
+ * remaining time, but at least `MOVE_MIN_MS`, which is enough for a typical election.
  */
 export function patienceMs(leftMs: number): number {
   return Math.max(MOVE_MIN_MS, leftMs * MOVE_SHARE);
 }
 
 /**
- * How long requests stay at a node that has not heard of the newest leader. Such a node is probably a former leader
- * that is partitioned, because in a healthy cluster all nodes hear of a new leader at nearly the same time.
+ * How long a node may be unaware of the newest leader before its requests are resent to another node. In a healthy
+ * cluster all nodes learn of a new leader almost at once, so such a node is probably a partitioned former leader.
  */
 export const OUTDATED_MS = 100;
 
 /**
- * Upload speed assumed until it is measured, and the lowest speed ever assumed: 1 Mbit/s. Timeouts allow for the upload
- * time at this speed, because a large upload delays pings and makes the node seem silent. Retrying too early would send
- * a second copy over the same slow network, and neither copy would arrive in time.
+ * The lowest upload speed that the client assumes (1 Mbit/s), and its estimate before any measurement. Timeouts are
+ * extended by the estimated upload time, because a large upload delays pings and makes the node seem dead. A premature
+ * retry would send a second copy over the same slow network, and neither copy would arrive in time.
  */
 export const UPLOAD_BYTES_PER_MS_MIN = 125;
-/** Bytes in flight up to this amount are assumed to take no upload time, and are not used to measure the speed. */
+/** Uploads up to this size are assumed to take no time, and are not used to measure the upload speed. */
 export const UPLOAD_BYTES_MIN: number = 64 * 1024;
 /**
- * Most bytes in flight on a connection whose speed is unknown, unless a single request is larger. They extend the ping
- * timeout by at most 1.6 s (the 192 KiB beyond `UPLOAD_BYTES_MIN` at 1 Mbit/s), so a node that hangs is still given up
- * after about 5 s.
+ * Maximum bytes in flight on a connection whose upload speed has not been measured yet. A single larger request is
+ * still sent. The limit keeps a hung node detectable in about 5 s: uploading this much extends the ping timeout by at
+ * most 1.6 s (the 192 KiB beyond `UPLOAD_BYTES_MIN`, at 1 Mbit/s).
  */
 export const FIRST_UPLOAD_BYTES_MAX: number = 256 * 1024;
 
 /**
- * The retry budget limits unsuccessful retries to a tenth of all requests, plus 20 a second for idle clients. A full
- * bucket (`BUDGET_CAP` tokens) covers one failover of a busy client. Without a token, a retry waits.
+ * Parameters of the retry budget, a token bucket. A retry takes one token, and waits if there is none. Each new request
+ * adds 0.1 tokens, and each second adds 20, so that idle clients can retry too. `BUDGET_CAP` tokens are enough for one
+ * failover of a busy client.
  */
 export const BUDGET_PER_REQUEST = 0.1;
 export const BUDGET_PER_SECOND = 20;
@@ -101,42 +103,48 @@ export function answerWithinMs(leftMs: number): number {
   return Math.max(1, Math.floor(leftMs - marginMs));
 }
 
-/** Time to live of a session: long enough for any failover. The cluster removes a session that is not renewed in it. */
+/**
+ * Time to live of a session: the cluster removes a session that is not renewed for this long. It outlasts a failover.
+ */
 export const SESSION_TTL_MS = 60_000;
-/** How often sessions and leases are renewed within one time to live, so that a failed renewal can be repeated. */
+/** Number of renewals of a session or lease per time to live. Renewing early leaves time to retry a failed renewal. */
 export const RENEWALS_PER_TTL = 3;
 export const RENEW_AGAIN_MS = 1_000;
 export const SESSION_REQUEST_MS = 5_000;
 /**
- * Delay before asking again for a session that was refused. It is long because every refused client asks the leader.
+ * Delay before asking for a session again after the cluster has refused one. It is long so that many refused clients do
+ * not flood the leader with these requests.
  */
 export const SESSION_AGAIN_MS = 30_000;
 /** Timeout of each cleanup step, such as revoking a lease, ending the session or closing the sockets of a client. */
 export const FAREWELL_MS = 1_000;
-/** Most writes of a session in flight. The cluster keeps up to 1,024 replies. */
+/**
+ * Maximum number of writes in flight per session. It is below the 1,024 replies that the cluster stores per session.
+ */
 export const WINDOW_MAX = 1_000;
 
-/** Most requests that wait for a connection. Further ones are refused with OVERLOADED. */
+/** Maximum number of requests in the client's queues. Further requests are refused with OVERLOADED. */
 export const WAITING_MAX = 16_384;
 export const WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
 /** Duration of a typical disk stall on a busy node. */
 const HICCUP_MS = 750;
 
 /**
- * Returns the longest expected queueing time at which a new request is still accepted: half of its timeout, or less if
- * a disk stall on top of that would exceed the timeout, but at least a quarter.
+ * Returns the longest expected queueing time at which a new request is still accepted. The limit is between a quarter
+ * and half of the request's timeout. Within that range, it leaves time for one disk stall (`HICCUP_MS`) if possible.
  */
 export function waitMsMax(timeoutMs: number): number {
   return Math.max(timeoutMs / 4, Math.min(timeoutMs / 2, timeoutMs - HICCUP_MS));
 }
-/** Most unanswered bytes on one connection, which also limits the buffer of the socket. */
+/** Maximum total size of the unanswered requests on one connection. This also bounds the socket's send buffer. */
 export const LINK_BYTES_MAX: number = 8 * 1024 * 1024;
 /** The `retryAfterMs` of the OVERLOADED error for a request that is refused because the client's queue is full. */
 export const OVERLOADED_RETRY_MS = 50;
 
 /**
- * The flow control window of a watch: bytes received but not yet read by the caller. It allows 10 MiB/s at a round trip
- * of 100 ms. A single revision may be larger. Credit is returned in steps to save messages.
+ * The flow-control window of a watch: how many bytes a node may send before the program has read them. At a round-trip
+ * time of 100 ms, it allows 10 MiB/s. A single revision may exceed the window. To save messages, the client reopens the
+ * window in steps of at least `WATCH_CREDIT_STEP_BYTES`.
  */
 export const WATCH_WINDOW_BYTES: number = 1024 * 1024;
 export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
@@ -145,19 +153,23 @@ export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
  * revision; without these reports it might ask for a revision that is already compacted.
  */
 export const WATCH_PROGRESS_MS = 5_000;
-/** A watch is reopened if its node sends nothing for it for three progress intervals, and for at least this long. */
+/**
+ * A watch is reopened if its node sends neither events nor progress for three progress intervals. This constant is the
+ * minimum of that timeout.
+ */
 export const WATCH_PATIENCE_MS_MIN = DEAD_MS;
 
-/** Most endpoints, seeds and discovered members together. Further members are ignored. */
+/** Maximum number of node addresses, configured and discovered together. Further discovered members are ignored. */
 export const ENDPOINTS_MAX = 32;
 
 /**
- * If a timer fires more than this late, the engine waits this long before it times out any request in flight, because
- * answers may be unread in the sockets. It is short because timers are often late in a busy program.
+ * When a timer fires more than this late, answers may be waiting unread in the sockets. The engine then allows the same
+ * time for reading them before it times out any request in flight. The value is small because timers are often late in
+ * a busy program.
  */
 export const LISTEN_MS = 20;
-/** A wake-up that is late by this much means that this process was paused. */
+/** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */
 export const OWN_PAUSE_MS = 250;
 
-/** Milliseconds of a monotonic clock, which the driver reads. */
+/** A time or duration in milliseconds. Times come from a monotonic clock and are passed to the engine as arguments. */
 export type Millis = number;

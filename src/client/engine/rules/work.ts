@@ -7,7 +7,7 @@ import { isLinearizable } from '../../../wire/messages/read-level.ts';
 /** What a request asks for. The kind decides how the request is routed and whether it may be repeated. */
 export type Work =
   | { readonly kind: 'write'; readonly operation: Bytes }
-  /** A write outside of any session that may be applied any number of times. */
+  /** An idempotent write, such as a lease renewal. It needs no session, because applying it twice is harmless. */
   | { readonly kind: 'repeat'; readonly operation: Bytes }
   | {
       readonly kind: 'read';
@@ -15,7 +15,9 @@ export type Work =
       readonly minRevision: Revision;
       readonly query: AnyQuery;
     }
-  /** Settles when the first node has accepted the connection. `connect` waits for this. */
+  /**
+   * A pseudo-request that `connect` waits for. It is never sent, and succeeds after the first handshake with a node.
+   */
   | { readonly kind: 'greeting' };
 
 /** Returns the name of the request's operation or query, for monitoring. */
@@ -25,7 +27,7 @@ export function nameOfWork(work: Work): string {
   return nameOfOperation(work.operation);
 }
 
-/** An upper limit for everything in a message except its operation or keys. */
+/** An upper bound of a message's size in bytes, not counting its operation or keys. */
 const MESSAGE_OVERHEAD_BYTES = 64;
 const KEY_OVERHEAD_BYTES = 5;
 
@@ -52,14 +54,17 @@ export function wantsLeader(work: Work): boolean {
 }
 
 /**
- * Whether the request bypasses the normal overload check. Otherwise a busy program could not renew or release its
- * locks.
+ * Whether the request is exempt from the normal overload check, as deletions and lease operations are. Without the
+ * exemption, a busy program could not renew or release its locks.
  */
 export function isNeverRefused(work: Work): boolean {
   return work.kind === 'greeting' || (work.kind !== 'read' && !isDeferrable(work.operation));
 }
 
-/** Whether the request is an urgent keep-alive. It is sent before all others, even on a connection that is full. */
+/**
+ * Whether the request renews a lease or session, or opens a session. Such a request is sent before all others, even on
+ * a connection that is full.
+ */
 export function isUrgent(work: Work): boolean {
   return work.kind === 'repeat' && keepsAlive(work.operation);
 }

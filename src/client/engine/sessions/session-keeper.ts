@@ -1,11 +1,12 @@
 /**
- * Opens the client's session when the first write needs it, renews it, and opens another one when it is lost.
+ * Opens the client's session when the first write needs it, renews the session, and replaces it when it is lost.
  *
- *   none ──► opening ──► open ──► none, when a node reports that there is no such session
- *              │  ▲
- *              │  └─ refused ◄─┐  after a while, with the next write
- *              ├───────────────┘  this caller has too many sessions: writes go without one
- *              └► none, when opening failed: the next write tries again
+ *   none    ──► opening   a write needs a session
+ *   opening ──► open      the cluster has opened the session
+ *   opening ──► refused   this client identity has too many sessions; writes are sent without one
+ *   opening ──► none      the request failed; the next write tries again
+ *   refused ──► opening   a write arrives after `SESSION_AGAIN_MS`
+ *   open    ──► none      a node reports that the session no longer exists
  *
  * The requests that open and renew a session are safe to repeat on any node.
  */
@@ -29,9 +30,9 @@ import type { Work } from '../rules/work.ts';
 export interface SessionRequests {
   /** Sends a request. `heard` is called once, with its result. */
   ask(work: Work, timeoutMs: Millis, now: Millis, heard: (settlement: Settlement) => void): number;
-  /** Returns the most informative failure of the open request `id` so far; null if it has had none. */
+  /** Returns the most informative error that the pending request `id` has met so far; null if there was none. */
   bestError(id: number): QuorateError | null;
-  /** Fails the writes that wait for a session, because none could be opened. */
+  /** Fails the writes that are waiting for a session. Called when no session could be opened. */
   refused(error: QuorateError): void;
 }
 
@@ -43,19 +44,23 @@ export interface SessionOptions {
 
 type State =
   | { readonly kind: 'none' }
-  /** `refusal` is set if the previous attempt was refused. Writes then go without a session instead of waiting. */
+  /**
+   * The request to open a session is pending. `refusal` is set if the cluster refused the previous such request. In
+   * that case writes do not wait, and are sent without a session.
+   */
   | { readonly kind: 'opening'; readonly request: number; readonly refusal: QuorateError | null }
   | { readonly kind: 'open'; readonly sequences: Sequences }
   | { readonly kind: 'refused'; readonly refusal: QuorateError; readonly againAt: Millis };
 
-/** The public status of the session. */
+/** The state of the client's session, as reported by `db.status()`. */
 export interface SessionStatus {
   /**
-   * `none`: there was no write yet, or the last session has ended; the next write opens one. `refused`: writes are sent
-   * without a session, so a write whose connection breaks is not retried, and `resolve` cannot tell its outcome.
+   * `none` means that there was no write yet or the last session has expired; the next write opens a session. `refused`
+   * means that the cluster refused a session, so writes are sent without one. Such a write is not retried if its
+   * connection breaks, and `db.resolve` cannot look up its outcome.
    */
   readonly state: 'none' | 'opening' | 'open' | 'refused';
-  /** Why the session was refused; null otherwise. */
+  /** Why the cluster refused the session, if `state` is `refused`; otherwise null. */
   readonly failure: QuorateError | null;
 }
 
@@ -99,7 +104,9 @@ export class SessionKeeper {
     return this.#state.kind === 'opening' ? this.#requests.bestError(this.#state.request) : null;
   }
 
-  /** The error with which the cluster refused a session, while writes are sent without one; otherwise null. */
+  /**
+   * While writes are sent without a session because the cluster refused one, the error of that refusal; otherwise null.
+   */
   get refusal(): QuorateError | null {
     return 'refusal' in this.#state ? this.#state.refusal : null;
   }
@@ -115,30 +122,30 @@ export class SessionKeeper {
   }
 
   /**
-   * Returns the operation that closes the session when the client closes. Returns null if there is no session, or if a
-   * write has an unknown outcome: the session is then left to expire, so that another client can still resolve the
-   * write.
+   * Returns the operation that closes the session, to be sent when the client closes. Returns null if there is no
+   * session. Also returns null if the outcome of a write is still unknown: the session is then left to expire, so that
+   * another client can look up the outcome with `db.resolve`.
    */
   farewell(): Uint8Array | null {
     if (this.#state.kind !== 'open' || this.#state.sequences.hasUnknown) return null;
     return encodeOperation({ type: 'sessionClose', id: this.#state.sequences.session });
   }
 
-  /** Forgets a session that a node has reported as gone. The next write opens a new session. */
+  /** Forgets a session that, according to a node, no longer exists. The next write opens a new session. */
   lost(session: bigint): void {
     if (this.#state.kind !== 'open' || this.#state.sequences.session !== session) return;
     this.#state = { kind: 'none' };
     this.#renewAt = Infinity;
   }
 
-  /** Records that `resolve` has found the outcome of this write, so its reply can be acknowledged. */
+  /** Records that `db.resolve` has found the outcome of a write, so the cluster may drop the write's stored reply. */
   resolved(session: bigint, sequence: number): void {
     if (this.#state.kind === 'open' && this.#state.sequences.session === session) {
       this.#state.sequences.settled(sequence);
     }
   }
 
-  /** Opens a session if it is needed, and renews it. */
+  /** Opens a session if there is none and `wanted` returns true. Renews the open session when the renewal is due. */
   advance(now: Millis, wanted: () => boolean): void {
     const mayOpen =
       this.#state.kind === 'none' || (this.#state.kind === 'refused' && now >= this.#state.againAt);

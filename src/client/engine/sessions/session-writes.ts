@@ -1,6 +1,6 @@
 /**
- * Writes in a session. Each has a sequence number, under which it takes effect at most once however often it is sent.
- * If the session has ended and no earlier attempt can have been applied, the write is retried in the next session.
+ * Handles writes in a session. Each write has a sequence number, by which the cluster deduplicates its retries. If the
+ * session has expired, the write is retried in a new session, but only if it is certain that it was not applied.
  */
 import type { QuorateError } from '../../../wire/errors.ts';
 import { outsideOfSessions, withOperation } from '../state/failures.ts';
@@ -26,9 +26,12 @@ export function takeSlot(request: Request, keeper: SessionKeeper | null): void {
 }
 
 /**
- * Decides what to do with the reply to a write. `final`: give it to the caller. `anew`: the write was not executed, so
- * retry it under a new sequence number, which lets later replies be acknowledged. `later`: retry it under the same
- * number after a delay, because an earlier attempt may still arrive.
+ * Decides what to do with the reply to a write:
+ *
+ * - `final`: pass the reply to the caller.
+ * - `anew`: retry under a new sequence number. The write was not executed, and releasing its old number lets the
+ *   cluster drop the stored replies of later writes.
+ * - `later`: retry under the same sequence number after a delay, because an earlier attempt may still arrive.
  */
 export function wordOn(
   request: Request,
@@ -40,13 +43,13 @@ export function wordOn(
   if (reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
     slot.crowded();
     if (request.outcomeUnknown) return 'later';
-    // `crowded` has lowered the session's limit of writes in flight. The retry therefore adds no load on the cluster,
-    // and is not charged to the retry budget.
+    // This retry is not charged to the retry budget. It adds no load, because `slot.crowded()` has just lowered the
+    // session's limit of writes in flight.
     request.skipsBudget = true;
     return 'anew';
   }
   const { code } = reply.failure;
-  // SESSION_NOT_OWNED also needs a new session: after a change of access token, the old token owns the old session.
+  // Both codes mean that the session is unusable. SESSION_NOT_OWNED occurs after the access token has changed.
   if (code !== 'SESSION_EXPIRED' && code !== 'SESSION_NOT_OWNED') return 'final';
   keeper?.lost(slot.session);
   return request.outcomeUnknown ? 'final' : 'anew';
@@ -59,8 +62,9 @@ export function renumber(request: Request): void {
 }
 
 /**
- * Records the end of a request in its session, and returns the error for the caller. An error with an unknown outcome
- * gets the `session/sequence` that `resolve` needs, or the reason why the write had no session.
+ * Records in the session that a request has completed, and returns the error to give to the caller. If the outcome is
+ * unknown, the error is extended with the `session/sequence` string that `db.resolve` needs. For a write without a
+ * session, it is extended with the reason why the cluster refused a session.
  */
 export function settleSlot(
   request: Request,

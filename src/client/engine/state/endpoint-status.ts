@@ -1,4 +1,4 @@
-/** The public status of an endpoint. */
+/** The state of the connection to one node address, as reported by `db.status()`. */
 import type { QuorateError } from '../../../wire/errors.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { Link } from './link.ts';
@@ -9,7 +9,7 @@ export interface EndpointStatus {
   /** The id of the node at this address; null if unknown. */
   readonly node: string | null;
   readonly state: 'connected' | 'connecting' | 'leaving' | 'disconnected';
-  /** Why the last attempt or connection ended. */
+  /** Why the last connection or attempt to connect failed; null if none has failed since the last handshake. */
   readonly failure: QuorateError | null;
 }
 

@@ -19,19 +19,19 @@ export function isForGood(failure: QuorateError | null): failure is QuorateError
 export type Phase =
   /** Not connected. The next attempt to connect starts at `dialAt` or later. */
   | { readonly kind: 'idle'; readonly dialAt: Millis }
-  /** Connecting, or waiting for the node's welcome message. The attempt fails at `deadline`. */
+  /** Connecting, or waiting for the node's handshake reply. The attempt fails at `deadline`. */
   | { readonly kind: 'dialing'; readonly connection: ConnectionId; readonly deadline: Millis }
   | { readonly kind: 'open'; readonly link: Link };
 
 export class Endpoint {
   /** `host:port`. */
   readonly address: string;
-  /** True if the caller configured this address. Unlike a discovered endpoint, a seed is never removed. */
+  /** True if the address comes from the connection URL. Unlike a discovered address, it is never removed. */
   readonly seed: boolean;
   phase: Phase = { kind: 'idle', dialAt: Number.NEGATIVE_INFINITY };
   /** The id of the node that last answered at this address, or that the membership lists for it; null if unknown. */
   nodeId: string | null;
-  /** Why the last attempt or connection ended; null after a welcome. */
+  /** Why the last connection or attempt to connect failed. Reset to null by a successful handshake. */
   failure: QuorateError | null = null;
   #failures = 0;
 
@@ -41,14 +41,14 @@ export class Endpoint {
     this.nodeId = nodeId;
   }
 
-  /** Whether the endpoint is connected to a node that is not leaving. */
+  /** Whether the endpoint is connected, and its node is neither shutting down nor removed from the cluster. */
   get isUsable(): boolean {
     return this.phase.kind === 'open' && !this.phase.link.leaving;
   }
 
   /**
-   * Handles a report that `nodeId` has this address. If another node answered here before, forgets that node's id, so
-   * that the next connection finds out which node is here now.
+   * Handles a membership report that lists `nodeId` at this address. If the address is disconnected and was known under
+   * another id, forgets that id, so that the next connection finds out which node is there now.
    */
   saidToBe(nodeId: string): void {
     if (this.phase.kind !== 'open' && this.nodeId !== nodeId) this.nodeId = null;
@@ -74,14 +74,17 @@ export class Endpoint {
     this.phase = { kind: 'idle', dialAt: now + delayMs };
   }
 
-  /** Extends the connection's timeouts by `pausedMs`, during which this process was paused and could not read. */
+  /** Extends the connection's timeouts by `pausedMs`, the time for which this process was paused. */
   forgive(pausedMs: Millis): void {
     const { phase } = this;
     if (phase.kind === 'open') phase.link.forgive(pausedMs);
     if (phase.kind === 'dialing') this.phase = { ...phase, deadline: phase.deadline + pausedMs };
   }
 
-  /** The connection ended as planned: the node said goodbye, or is connected under another address. */
+  /**
+   * Records an orderly close, which resets the backoff. A close is orderly if the node is shutting down, has left the
+   * cluster, or is already connected under another address.
+   */
   left(now: Millis): void {
     this.#failures = 0;
     this.phase = { kind: 'idle', dialAt: now + REDIAL_LEFT_MS };

@@ -1,4 +1,4 @@
-/** Creates all errors of the engine, and decides which of several failures the caller gets. */
+/** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
 import { type ErrorCode, type Outcome, QuorateError, untraced } from '../../../wire/errors.ts';
 import { isForGood } from './endpoint.ts';
 import type { Link } from './link.ts';
@@ -7,8 +7,8 @@ import { type Millis, OVERLOADED_RETRY_MS } from '../rules/timing.ts';
 import { isWrite } from '../rules/work.ts';
 
 /**
- * Ranks error codes by how much they tell a caller whose request has timed out; higher is more informative. A node's
- * report about the cluster ranks above its report about itself, and both rank above a missing answer.
+ * Ranks error codes by how well they explain why a request timed out; higher is better. A problem of the whole cluster
+ * ranks above a problem of one node, and both rank above a missing answer.
  */
 const RANKS: Partial<Record<ErrorCode, number>> = {
   NO_QUORUM: 4,
@@ -19,7 +19,7 @@ const RANKS: Partial<Record<ErrorCode, number>> = {
   TIMEOUT: 0,
 };
 
-/** Returns the rank of an error. A code that is not in the table is a node's final answer and ranks highest. */
+/** Returns how informative an error is. A code that is not in `RANKS` is a definite answer and ranks highest. */
 function rankOf(error: QuorateError): number {
   return RANKS[error.code] ?? Infinity;
 }
@@ -29,7 +29,10 @@ export function betterError(older: QuorateError | null, newer: QuorateError): Qu
   return older !== null && rankOf(older) > rankOf(newer) ? older : newer;
 }
 
-/** Returns the error for the caller. `final` decides the outcome, and the most informative failure gives the reason. */
+/**
+ * Returns the error for a request that has failed for good. The outcome (`unknown` or `not-applied`) comes from
+ * `final`, the last error. The code comes from the most informative error of all attempts.
+ */
 export function lastWord(request: Request, final: QuorateError): QuorateError {
   const bestError = betterError(request.bestError, final);
   if (bestError === final) return final;
@@ -63,8 +66,8 @@ export function abortedAtOnce({ reason }: AbortSignal): QuorateError {
 }
 
 /**
- * Returns the outcome of a request that ends now: `unknown` for a write that is in flight or had an attempt with an
- * unknown outcome, and `not-applied` for other writes and for reads.
+ * Returns the outcome to report if the request fails now. It is `unknown` for a write that is in flight or whose
+ * earlier attempt may have been applied. It is `not-applied` for all other requests.
  */
 export function effectSoFar(request: Request): Outcome {
   return isWrite(request) && (request.outcomeUnknown || request.place.at === 'inFlight')
@@ -96,8 +99,8 @@ export function withOperation(error: QuorateError, operation: string): QuorateEr
 }
 
 /**
- * Adds to `error` that the write was sent without a session, and why. `resolve` cannot find the outcome of such a
- * write.
+ * Extends the message of `error` to say that the write was sent without a session, and why. This explains why
+ * `db.resolve` cannot look up the write's outcome.
  */
 export function outsideOfSessions(error: QuorateError, refusal: QuorateError): QuorateError {
   const message = `${error.message}; it was sent without a session: ${refusal.message}`;
@@ -191,14 +194,14 @@ export interface Unreached {
 /** Returns the error for a client that can reach no node. The message lists each address with its failure. */
 export function unreachable(tried: readonly Unreached[]): QuorateError {
   const attempts = tried.map(({ address, failure }) => {
-    // Node.js repeats the address: `connect ECONNREFUSED 127.0.0.1:7400`.
+    // Remove the address from the message, because Node.js includes it too: `connect ECONNREFUSED 127.0.0.1:7400`.
     const met = failure?.message.replace(` ${address}`, '') ?? 'no answer yet';
     return `${address}: ${met}`;
   });
   const message = `no endpoint could be reached (${attempts.join('; ')})`;
   const cause = tried.find(({ failure }) => failure !== null)?.failure ?? undefined;
-  // If every seed has refused permanently, report that refusal's code instead of UNAVAILABLE. Discovered endpoints are
-  // ignored, because they may belong to a former cluster and never answer again.
+  // If every address in the URL has refused permanently, report the refusal's code instead of UNAVAILABLE. Discovered
+  // addresses do not count, because they may belong to a former cluster and never answer again.
   if (cause !== undefined && tried.every(({ seed, failure }) => !seed || isForGood(failure))) {
     return new QuorateError(cause.code, message, { details: cause.details, cause });
   }

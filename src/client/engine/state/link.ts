@@ -1,4 +1,6 @@
-/** A connection that a node has welcomed: its open requests, its watches, and when the node was last heard. */
+/**
+ * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's liveness.
+ */
 import type { ClientLimits, RequestId } from '../../../wire/messages/client-protocol.ts';
 import type { OpenWatch } from './open-watch.ts';
 import {
@@ -16,7 +18,7 @@ import {
 } from '../rules/timing.ts';
 import { isUrgent, isWrite, type Work } from '../rules/work.ts';
 
-/** The number by which the engine and the driver identify a socket. It is never reused. */
+/** The number that identifies a socket within this client. It is never reused. */
 export type ConnectionId = number;
 
 /** What a node reports about the leader. */
@@ -60,14 +62,14 @@ export class Link {
   readonly watches = new Map<RequestId, OpenWatch>();
   view: LeaderView;
   /**
-   * The node said goodbye or is no longer a member. It gets no new requests, and the connection is closed once it is
-   * idle.
+   * True if the node has announced its shutdown or is no longer a member. The connection then gets no new requests, and
+   * is closed once it has none in flight.
    */
   leaving = false;
-  /** True while a frame is partly received. Its messages cannot be read until it is complete. */
+  /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
-  /** The value of `view` when the node last answered a write. */
+  /** The node's report about the leader (`view`) at the time when the node last answered a write. */
   #wroteUnder: LeaderView | null = null;
   /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
   #shownPace: number | null = null;
@@ -78,8 +80,8 @@ export class Link {
   #nonce = 0;
   #suspected = false;
   /**
-   * Since when another node has reported a leader in a later term than this node's; null if none has. Infinity after
-   * `becomesOutdated` has returned true.
+   * When the client first saw that another node knows a leader in a higher term than this node's term. Null while this
+   * node is up to date, and Infinity once `becomesOutdated` has returned true.
    */
   #outdatedSince: Millis | null = null;
 
@@ -103,8 +105,8 @@ export class Link {
   }
 
   /**
-   * Whether the node has answered a write since its last report about the leader, which proves that it reaches the
-   * leader. The report alone is no proof, because nodes keep naming a dead leader for a while.
+   * Whether the node is known to reach the leader, because it has answered a write since its last report about the
+   * leader. The report alone proves nothing, because nodes keep reporting a dead leader for a while.
    */
   get handsOn(): boolean {
     return this.#wroteUnder === this.view;
@@ -131,13 +133,14 @@ export class Link {
     request.place = { at: 'inFlight', link: this, sentAt, bytes: this.#bytes };
   }
 
-  /** Returns the estimated time at which the request has reached the node, given the upload speed. */
+  /** Estimates, from the upload speed, when the node will have received the whole request. */
   arrivesBy({ place }: Carried): Millis {
     return place.at === 'inFlight' ? place.sentAt + uploadBytes(place.bytes) / this.#pace : 0;
   }
 
   /**
-   * Records that the request was answered. It and all bytes before it have then arrived, which gives the upload speed.
+   * Records that the request was answered, and updates the measured upload speed. The answer proves that the node has
+   * received the request and all bytes that were sent before it.
    */
   arrived(request: Carried, now: Millis): void {
     const { place } = request;
@@ -160,7 +163,7 @@ export class Link {
     this.#suspected = false;
   }
 
-  /** Returns true if the node has just become suspect (see `isSuspect`): once for each period of silence. */
+  /** Returns true if a ping has just become overdue (see `isSuspect`). Returns true only once per period of silence. */
   becomesSuspect(now: Millis): boolean {
     if (this.#suspected || !this.isSuspect(now)) return false;
     this.#suspected = true;
@@ -168,8 +171,8 @@ export class Link {
   }
 
   /**
-   * Returns true, once, when this node's term has been lower than `term` for `OUTDATED_MS`. `term` is the newest term
-   * for which any node reports a leader.
+   * Returns true when this node has lagged behind `term` for `OUTDATED_MS`, and false on later calls. `term` is the
+   * highest term for which any node reports a leader.
    */
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;
@@ -208,7 +211,7 @@ export class Link {
     return Math.min(silentAt, this.#lastPingAt + PING_HEARD_MS);
   }
 
-  /** Extends the ping timeout by `pausedMs`, during which this process was paused and could not read an answer. */
+  /** Extends the ping timeout by `pausedMs`, the time for which this process was paused and could not read a reply. */
   forgive(pausedMs: Millis): void {
     if (this.#pingedAt !== null) this.#pingedAt += pausedMs;
   }
@@ -217,7 +220,10 @@ export class Link {
     return Math.min(this.#outdatedAt, this.#silentAt(now));
   }
 
-  /** When the node counts as outdated. Infinity while a frame is arriving, since it may report the new leader. */
+  /**
+   * When to stop waiting for this node to learn of the newest leader. Infinity if the node is up to date, or while a
+   * frame is arriving, because that frame may report the new leader.
+   */
   get #outdatedAt(): Millis {
     return this.#outdatedSince === null || this.isArriving ? Infinity : this.#outdatedSince + OUTDATED_MS;
   }

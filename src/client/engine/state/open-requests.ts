@@ -1,9 +1,10 @@
 /**
- * A hash table of all open requests by id. A request's place is its id modulo the table size. `RequestIds` assigns ids
- * in sequence and skips an id whose place is taken, so there are no collisions.
+ * A hash table of all pending requests by id. A request's slot is its id modulo the table size. There are no
+ * collisions, because `RequestIds` skips any id whose slot is occupied.
  *
- * A Map would work, but creates garbage: as it is filled and emptied, it allocates one table after another, and each
- * old table refers to the next. So the garbage collector would copy thousands of requests that were settled long ago.
+ * A Map would put more load on the garbage collector. As a Map is filled and emptied, it allocates one internal table
+ * after another, and each old table refers to the next. The collector would therefore copy thousands of requests that
+ * completed long ago.
  */
 import type { Link } from './link.ts';
 import type { Request } from './request.ts';
@@ -23,7 +24,7 @@ export class OpenRequests {
     return this.#size;
   }
 
-  /** Whether the table place for `id` is taken, by the request with this id or by another request. */
+  /** Whether the table slot for `id` is occupied, either by the request with this id or by another request. */
   has(id: number): boolean {
     return this.#places[id & (this.#places.length - 1)] !== null;
   }
@@ -40,7 +41,7 @@ export class OpenRequests {
     if (2 * this.#size > this.#places.length) this.#grow();
   }
 
-  /** Sets when the request is next due: at `at`, or at its deadline if that is earlier. */
+  /** Schedules the request's next timer (retry, move or timeout) for `at`, or for its deadline if that is earlier. */
   wake(request: Request, at: Millis): void {
     this.#timetable.set(request.id & (this.#places.length - 1), Math.min(at, request.deadline));
   }
@@ -52,7 +53,7 @@ export class OpenRequests {
     this.#size -= 1;
   }
 
-  /** Returns the open requests that satisfy `concerned`, sorted by id, so the oldest come first. */
+  /** Returns the pending requests that match the predicate `concerned`, sorted by id, so the oldest come first. */
   all(concerned: (request: Request) => boolean = () => true): Request[] {
     const found: Request[] = [];
     for (const request of this.#places) if (request !== null && concerned(request)) found.push(request);
@@ -63,7 +64,7 @@ export class OpenRequests {
     return this.#timetable.next;
   }
 
-  /** Returns the requests that are due at `now`, sorted by id. */
+  /** Returns the requests whose timer (retry, move or timeout) is due at `now`, sorted by id. */
   dueBy(now: Millis): Request[] {
     const due = this.#timetable.dueBy(now).flatMap((place) => this.#places[place] ?? []);
     return due.toSorted((a, b) => a.id - b.id);

@@ -1,12 +1,11 @@
 /**
- * A watch as its caller sees it: one stream, whichever nodes serve it.
+ * The client's state of one watch. The program sees a single stream of changes, even if the watch moves between nodes.
  *
- *   waiting ──► attached ──► ended: closed here, or refused for a reason that holds on every node
- *      ▲            │
- *      └────────────┘ the connection broke, is silent or leaving; the node cannot serve it for now
+ *   waiting  ──► attached   the watch was sent to a node
+ *   attached ──► waiting    the connection broke, or the node is silent, is shutting down or cannot serve it now
+ *   attached ──► ended      the program closed the watch, or a node refused it permanently
  *
- *   revisions    ………… reported ………… │ next …………
- *                 each came once,     │ requested from the next node: no gap and no duplicate
+ * Each node is asked for the changes from revision `next` on, so a move causes no gaps and no duplicates.
  */
 import type {
   KeyRange,
@@ -42,7 +41,7 @@ export type WatchNews = { readonly watch: WatchId } & (
       readonly type: 'changes';
       readonly revision: Revision;
       readonly events: readonly WatchEvent[];
-      /** The encoded size of the batch. It is returned to the node as credit once the caller has read the batch. */
+      /** The encoded size of the events. Once the program has read them, the node may send this many bytes more. */
       readonly bytes: number;
     }
   | { readonly type: 'progress'; readonly revision: Revision }
@@ -65,7 +64,7 @@ export interface Attachment {
   readonly since: Millis;
   /** When the node last sent events or progress for this watch. */
   heardAt: Millis;
-  /** How many bytes the node may still send. Negative after a message that was larger than the remaining credit. */
+  /** The flow-control credit: how many more bytes the node may send. Negative after a message that exceeded it. */
   credit: number;
 }
 
@@ -78,15 +77,15 @@ export class OpenWatch {
   /** The next revision to deliver. All earlier revisions were reported to the caller. */
   next: Revision;
   attachment: Attachment | null = null;
-  /** When to look for a node again, while none serves the watch. */
+  /** When to try again to attach the watch to a node. Used only while no node serves the watch. */
   retryAt: Millis = Number.NEGATIVE_INFINITY;
   /** The watch fails if no node has accepted it by this time. */
   readonly deadline: Millis;
-  /** Number of failed attempts in a row. */
+  /** Number of consecutive failures to keep the watch attached to a node. */
   failures = 0;
   avoid: WatchedNode | null = null;
   bestError: QuorateError | null = null;
-  /** The events received so far of a revision that is split over several messages; null between revisions. */
+  /** Buffers the events of a revision that is split over several messages; null if no revision is incomplete. */
   #parts: { readonly revision: Revision; readonly events: WatchEvent[]; bytes: number } | null = null;
   /** Bytes of events that were handed to the caller and that the caller has not read yet. */
   #unconsumed = 0;
@@ -123,8 +122,8 @@ export class OpenWatch {
   }
 
   /**
-   * Handles an events message; `told` is its decoded events. The value is null if more messages of this revision
-   * follow. Fails if the revision is out of order.
+   * Handles an events message, whose decoded events are `told`. Returns all events of the revision once it is complete,
+   * and a null value while more messages are expected. Fails if the revision is out of order.
    */
   events(message: Events, told: readonly WatchEvent[]): Result<WatchNews | null> {
     const { revision, more, events: encoded } = message;
@@ -156,9 +155,11 @@ export class OpenWatch {
   }
 
   /**
-   * Grants more credit and returns the bytes to send to the node; null if less than `WATCH_CREDIT_STEP_BYTES` is due.
-   * While the caller has nothing to read, a partly received revision does not count against the window. Otherwise a
-   * revision larger than the window could never be completed.
+   * Returns how many bytes of flow-control credit to grant the node now, and records them as granted. Returns null if
+   * the amount is below `WATCH_CREDIT_STEP_BYTES`.
+   *
+   * While the program has nothing to read, a partly received revision does not count against the flow-control window.
+   * Otherwise a revision larger than the window could never be received completely.
    */
   creditDue(): number | null {
     const { attachment } = this;
@@ -170,7 +171,10 @@ export class OpenWatch {
     return due;
   }
 
-  /** Whether the node seems to have lost this watch: it has credit, but has sent nothing for it for `patienceMs`. */
+  /**
+   * Whether the node seems to have lost this watch. That is the case if flow control allows the node to send, but it
+   * has sent neither events nor progress for `patienceMs`.
+   */
   isForgotten(now: Millis): boolean {
     const { attachment } = this;
     const mayTell = attachment !== null && attachment.credit > 0 && !attachment.link.isArriving;

@@ -1,11 +1,11 @@
-/** Collects the messages of a turn and packs them into as few frames as possible for each connection. */
+/** Collects outgoing messages, and packs them into as few frames as possible for each connection. */
 import type { ClientMessage } from '../../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from './link.ts';
 import type { Request } from './request.ts';
 
 /**
- * Size up to which messages are packed into one frame; a larger message gets its own frame. It is below the frame limit
- * of every node (wire/defaults.ts).
+ * Messages are packed into one frame up to this size; a larger message gets its own frame. The size is below the frame
+ * limit of every node (wire/defaults.ts).
  */
 const FRAME_BYTES_TARGET = 256 * 1024;
 
@@ -24,7 +24,7 @@ const CONTROL_BYTES = 64;
 
 export class Outbox {
   /**
-   * The frame that is being filled for each connection. Entries are reused between turns, because emptying and
+   * The frame that is being filled for each connection. The entries are reused for later frames, because emptying and
    * refilling a Map creates garbage (see open-requests.ts).
    */
   readonly #filling = new Map<ConnectionId, Filling>();

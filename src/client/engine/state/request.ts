@@ -1,5 +1,5 @@
 /**
- * A request of the SDK's caller, from its start to its single settlement:
+ * The state of one request, from its submission until it is settled (it has succeeded or failed):
  *
  *            ┌────────── delayed ◄───────┐ refused or disconnected, and safe to repeat
  *            ▼                           │
@@ -7,8 +7,8 @@
  *                   ▲            │       └─► settled: answered, refused finally, timed out, aborted or closed
  *                   └────────────┘ a read whose node no longer answers
  *
- * A write has an unknown outcome if it ends while in flight, or if an earlier attempt got no definite answer
- * (`outcomeUnknown`).
+ * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
+ * answer (`outcomeUnknown`).
  */
 import { keyIn, withAcknowledgement } from '../../../wire/operations/acknowledged-operation.ts';
 import type {
@@ -31,13 +31,16 @@ export type ReadAnswer = Extract<ServerMessage, { type: 'answer' }>;
 export type Answered = Written | ReadAnswer;
 export type Answer = Answered | { readonly type: 'greeted' };
 
-/** The resolve and reject functions of the driver's promise. The engine hands them back in the `Settlement`. */
+/**
+ * The resolve and reject functions of the promise that the caller awaits. The engine only stores them and returns them
+ * in the request's `Settlement`.
+ */
 export interface Caller {
   resolve(answer: Answer): void;
   reject(error: QuorateError): void;
 }
 
-/** The receiver of a request's result: the driver's promise, or a callback for the engine's own requests. */
+/** The receiver of a request's result: the caller's promise, or a callback if the engine itself made the request. */
 export type Asker = Caller | ((settlement: Settlement) => void) | null;
 
 interface Queue {
@@ -55,35 +58,38 @@ export interface Request {
   place: Place;
   /** How many times the request was sent. */
   attempts: number;
-  /** The connection on which the last attempt failed. The next attempt uses it only if no other has room. */
+  /** The connection on which the last attempt failed. The next attempt uses it only if all others are full. */
   avoid: Link | null;
   /**
-   * True if the next attempt needs no token from the retry budget: a token was already taken for it, or the retry adds
-   * no load, as after a change of leader.
+   * True if the next attempt is not charged to the retry budget. Either it was already charged, or it adds no load, as
+   * with a retry after a change of leader.
    */
   skipsBudget: boolean;
-  /** An attempt has ended with an unknown outcome. */
+  /** True if an earlier attempt of this write got no definite answer, and so may have been applied. */
   outcomeUnknown: boolean;
-  /** The write's session and sequence number, assigned when it is sent; null before that and without a session. */
+  /** The write's session and sequence number, assigned when it is sent. Null before that, or if it has no session. */
   slot: Slot | null;
-  /** The most informative failure so far, for the error after a timeout. */
+  /** The most informative error of all attempts so far. It is reported if the request times out. */
   bestError: QuorateError | null;
   /** The key that the request writes; null if it does not write a single key. Undefined until `keyOf` computes it. */
   key: string | null | undefined;
-  /** The serial number of this request's last attempt, counting the attempts of all requests; 0 before the first. */
+  /** The position of this request's latest attempt in the client's overall send order; 0 if it was never sent. */
   sentAs: number;
   /**
-   * Attempts of other requests whose `sentAs` is greater than this value may be applied before this write's retry. Null
-   * while no retry is expected.
+   * A position in the client's overall send order (see `sentAs`). Writes that were sent after this position may be
+   * applied before the retry of this write. Null while no retry is expected.
    */
   behindSend: number | null;
   /** True if a later write to the same key may have been applied, so this write must not be retried (overtaking.ts). */
   isOvertaken: boolean;
-  /** A later write to the same key whose answer decides whether this one is sent again. */
+  /** A later write to the same key that is in flight. Its answer decides whether this write may be retried. */
   waitsFor: Request | null;
-  /** A serial number that the request gets each time it is queued. It orders requests across lanes. */
+  /** A serial number, assigned each time the request is queued. It orders requests that are in different queues. */
   arrival: number;
-  /** The queue in which the request waits, or null. Only `Lane` changes this field and the two below. */
+  /**
+   * The queue in which the request waits, or null. `before` and `behind` are its neighbours in that queue. Only the
+   * `Lane` class changes these three fields.
+   */
   lane: Queue | null;
   before: Request | null;
   behind: Request | null;
@@ -128,7 +134,8 @@ export type Settlement = { readonly id: RequestId; readonly asker: Asker } & (
 );
 
 /**
- * Resolves or rejects the caller's promise. The engine's own requests are skipped: their callbacks have already run.
+ * Resolves or rejects the caller's promise. Does nothing for a request that the engine itself made, because its
+ * callback has already run.
  */
 export function settle(settlement: Settlement): void {
   const { asker } = settlement;
@@ -176,7 +183,7 @@ export function answers(request: Request, message: Answered): boolean {
   const { work } = request;
   if (work.kind !== 'read') return work.kind !== 'greeting' && message.type === 'written';
   if (message.type !== 'answer') return false;
-  // Only some queries can fail: a revision may be compacted, a transaction may fail, an answer may be too large.
+  // A failure is a valid answer only to some queries, such as those that can hit a compacted revision or a size limit.
   if (message.result.type === 'failure') return MAY_FAIL.has(work.query.type);
   if (message.result.type !== work.query.type) return false;
   if (message.result.type !== 'get' || work.query.type !== 'get') return true;

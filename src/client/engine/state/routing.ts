@@ -6,15 +6,18 @@ import type { Random } from '../rules/retry-policy.ts';
 import type { Millis } from '../rules/timing.ts';
 import { isWrite, wantsLeader } from '../rules/work.ts';
 
-/** The connections that requests can use now. Computed once for each `drain`. */
+/** The connections that requests can use now. Computed anew each time the engine sends queued requests. */
 export interface Routes {
-  /** The usable connections: all except those whose node is leaving or has not answered a ping in time. */
+  /** The usable connections. Excludes nodes that are shutting down, were removed, or have an overdue ping. */
   readonly links: readonly Link[];
   /** The connection to the leader; null if it is not among `links`. */
   readonly leader: Link | null;
-  /** The newest term with a leader. */
+  /** The highest term for which any connected node reports a leader. */
   readonly term: number;
-  /** The connection for writes, so that they keep their order: to the leader, or to one node that forwards them. */
+  /**
+   * The one connection that writes use, so that they stay in order. It leads to the leader or to a node that forwards
+   * to the leader. Null if there is no such connection.
+   */
   readonly way: Link | null;
 }
 
@@ -31,9 +34,11 @@ export function routesOver(all: Iterable<Link>, leaderId: string | null, now: Mi
 }
 
 /**
- * Chooses a connection: the leader for requests that need it, else `way` for writes, else the least busy node. Returns
- * null if the request must wait for room. A request for a full leader waits too, because other nodes would only forward
- * it to that leader.
+ * Chooses the connection for a request, or returns null if the request must wait.
+ *
+ * A request that needs the leader goes to the leader. If the leader's connection is full, the request waits, because
+ * other nodes would only forward it to the leader. If the leader is not available, a write goes to the forwarding node
+ * `routes.way`. All other requests go to the least busy node.
  */
 export function route(request: Request, routes: Routes): Link | null {
   const { leader, way } = routes;
@@ -47,8 +52,8 @@ export function route(request: Request, routes: Routes): Link | null {
 }
 
 /**
- * Whether an unanswered request may be sent to another node. A write without a session may not, because it could be
- * applied twice. A write at the leader may not, because another node would only forward it to the same leader.
+ * Whether an unanswered request may be resent to another node. A write without a session must stay, because it could be
+ * applied twice. A write that was sent to the leader stays too, because another node would only forward it there.
  */
 export function mayMove(request: Request, from: Link, routes: Routes): boolean {
   const stays = mayApplyTwice(request) || (from === routes.leader && isWrite(request));
@@ -66,8 +71,9 @@ function leastBusy(links: readonly Link[]): Link | null {
 }
 
 /**
- * Chooses the connection for a watch. Prefers nodes that know a leader, since the others receive no new changes, and
- * then the node with the fewest watches of this client. Ties are broken at random to spread clients over the nodes.
+ * Chooses the connection for a watch. Prefers nodes that know a leader, because other nodes receive no new changes.
+ * Among those, picks the node that serves the fewest of this client's watches. Ties are broken at random, to spread
+ * clients over the nodes.
  */
 export function routeWatch({ avoid }: OpenWatch, { links }: Routes, random: Random): Link | null {
   const others = links.filter((link) => link !== avoid);

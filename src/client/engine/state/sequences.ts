@@ -1,12 +1,13 @@
 /**
- * The sequence numbers of one session's writes, and which of their replies the cluster may drop.
+ * Assigns sequence numbers to the writes of one session. The cluster stores the reply to each write for deduplication,
+ * until the client acknowledges the reply. Acknowledgements are cumulative and are sent with later writes:
  *
- *   1 … through      settled: acknowledged with the next write
- *   through + 1 …    in flight, or settled above one that is in flight
+ *   1 … through      completed, so their replies can be acknowledged
+ *   through + 1 …    still in flight, or completed out of order
  *
- * If a write has failed with an unknown outcome, neither its reply nor a later reply is acknowledged, so that `resolve`
- * can still find the outcome. When this leaves no room for new writes, the oldest such writes are acknowledged anyway.
- * When the cluster stores too many replies for this session, all of them are. Their outcomes then stay unknown.
+ * A write that failed with outcome `unknown` holds back the acknowledgement, so that `db.resolve` can still look up its
+ * outcome. Such writes are acknowledged anyway if the sequence numbers run out (oldest first) or if the cluster stores
+ * too many replies (all at once). Their outcomes can then no longer be looked up.
  */
 import { WINDOW_MAX } from '../rules/timing.ts';
 
@@ -16,9 +17,12 @@ export class Sequences {
   #through = 0;
   readonly #settled = new Set<number>();
   readonly #unknown = new Set<number>();
-  /** How many writes may be in flight. Halved when the cluster refuses a write because it stores too many replies. */
+  /** Limit of writes in flight. Halved when the cluster refuses a write because it stores too many replies. */
   #window = WINDOW_MAX;
-  /** The last sequence number sent before the window was last halved. Refusals up to it do not halve it again. */
+  /**
+   * The highest sequence number assigned when `#window` was last halved. Refusals of writes up to this number belong to
+   * the same burst, and do not halve the window again.
+   */
   #crowdedThrough = 0;
 
   constructor(session: bigint) {
@@ -26,7 +30,8 @@ export class Sequences {
   }
 
   /**
-   * Whether another write can get a sequence number. Writes with an unknown outcome do not block: `take` gives them up.
+   * Whether another write can get a sequence number. A write that failed with outcome `unknown` does not prevent this,
+   * because `take` stops tracking such a write to make room.
    */
   get hasRoom(): boolean {
     return this.#inFlight < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
@@ -39,14 +44,15 @@ export class Sequences {
     return this.#next - 1;
   }
 
-  /** Whether a caller may still ask for the outcome of a write. */
+  /** Whether any write has failed with outcome `unknown`, so that a caller may still look it up with `db.resolve`. */
   get hasUnknown(): boolean {
     return this.#unknown.size > 0;
   }
 
   /**
-   * Handles a write that was refused because the cluster stores too many replies for this session. Gives up on writes
-   * with an unknown outcome, so that their replies can be dropped, and halves the window, to no less than one write.
+   * Handles a write that was refused because the cluster stores too many replies for this session. Halves the limit of
+   * writes in flight, to a minimum of one. Also stops tracking the writes with outcome `unknown`, so that the cluster
+   * can drop their replies.
    */
   crowded(sequence: number): void {
     for (const unknown of this.#unknown) this.#settle(unknown);
@@ -64,7 +70,10 @@ export class Sequences {
     return this.#next - this.#through > WINDOW_MAX;
   }
 
-  /** Records that the outcome of this write is known, so its reply can be acknowledged. Grows the window by one. */
+  /**
+   * Records that the outcome of a write is known, so the cluster may drop its stored reply. Also raises the limit of
+   * writes in flight by one.
+   */
   settled(sequence: number): void {
     this.#unknown.delete(sequence);
     this.#settle(sequence);
@@ -76,14 +85,14 @@ export class Sequences {
     this.#settle(sequence);
   }
 
-  /** Records that this write failed with an unknown outcome. Its reply stays unacknowledged for `resolve`. */
+  /** Records that a write failed with outcome `unknown`. The cluster must keep its reply for `db.resolve`. */
   unknown(sequence: number): void {
     if (sequence > this.#through) this.#unknown.add(sequence);
   }
 
   /**
-   * Returns the acknowledgement to send with write `sequence`, as a distance: the replies up to `sequence` minus the
-   * result may be dropped. Null if no reply can be acknowledged yet.
+   * Returns the acknowledgement to send with the write `sequence`, encoded as a distance. A result of n tells the
+   * cluster that it may drop the stored replies up to `sequence - n`. Returns null if no reply can be dropped yet.
    */
   back(sequence: number): number | null {
     return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);
@@ -91,7 +100,7 @@ export class Sequences {
 
   #settle(sequence: number): void {
     if (sequence <= this.#through) return;
-    // Replies usually arrive in order.
+    // Fast path for the usual case, in which writes complete in order.
     if (sequence === this.#through + 1) this.#through = sequence;
     else this.#settled.add(sequence);
     while (this.#settled.size > 0 && this.#settled.delete(this.#through + 1)) this.#through += 1;
@@ -113,8 +122,8 @@ export class Slot {
   }
 
   /**
-   * Returns the acknowledgement to send with this write, as a distance: the replies up to `sequence` minus the result
-   * may be dropped. Null if no reply can be acknowledged yet.
+   * Returns the acknowledgement to send with this write, encoded as a distance. A result of n tells the cluster that it
+   * may drop the stored replies up to `sequence - n`. Returns null if no reply can be dropped yet.
    */
   back(): number | null {
     return this.#sequences.back(this.sequence);
