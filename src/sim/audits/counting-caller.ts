@@ -1,6 +1,6 @@
 /**
- * A client that increments one counter until the outcome of each increment is known. If an increment was not applied,
- * it is repeated. If its outcome is unknown, the client asks until it gets an answer.
+ * A simulated client that increments one counter and determines the outcome of every increment. It retries an increment
+ * that was not applied. If the outcome is unknown, it sends `resolve` requests until the cluster reports the outcome.
  */
 import type { Driver } from '../../client/requests/driver.ts';
 import type { Answer } from '../../client/engine/state/request.ts';
@@ -13,7 +13,10 @@ import type { Kernel } from '../kernel/kernel.ts';
 import type { Work } from '../../client/engine/rules/work.ts';
 
 export const COUNTER: Uint8Array = Buffer.from('counter');
-/** The timeouts of increments. The shortest is meant to expire before the SDK retries, leaving the outcome unknown. */
+/**
+ * Each increment gets one of these timeouts at random. The shortest is meant to expire before the SDK retries, so that
+ * the outcome of the increment is unknown.
+ */
 const TIMEOUTS_MS = [300, 1_500, 5_000] as const;
 const RESOLVE_MS = 5_000;
 const PAUSE_MS = 50;
@@ -51,7 +54,7 @@ export class CountingCaller {
     this.#counts = counts;
   }
 
-  /** Makes one increment after another for as long as `next` returns true. */
+  /** Increments the counter repeatedly, one request at a time, while `next` returns true. */
   async countWhile(next: () => boolean): Promise<void> {
     while (next()) await this.#countOne();
   }

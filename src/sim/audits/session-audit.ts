@@ -1,7 +1,7 @@
 /**
- * Checks that writes in sessions take effect exactly once. Clients increment one counter while answers get lost and the
- * leader is killed every five seconds. Afterwards the counter must equal the number of increments, and no outcome may
- * be unknown.
+ * Checks that writes in client sessions take effect exactly once. Clients increment one counter while the simulator
+ * drops responses and kills the leader every five seconds. Afterwards the counter must equal the number of increments,
+ * and the outcome of every increment must be known.
  *
  *   requested   1   2   3        the answer to 2 is lost, and 2 is sent again to another node
  *   the log     1   2   2   3    the answers are 1, 2, 2, 3
@@ -43,10 +43,11 @@ export interface SessionAudit {
   readonly simulatedMs: number;
   /** The final value of the counter. */
   readonly counted: bigint;
-  /** The number of frames to clients that were dropped. `kills` is the number of leaders that were killed. */
+  /** The number of frames from nodes to clients that the simulator dropped. */
   readonly lostAnswers: number;
+  /** The number of times that the simulator killed the leader. */
   readonly kills: number;
-  /** The number of duplicate increments in the log, which retries put there and sessions must ignore. */
+  /** The number of duplicate increments that retries added to the log. The state machine must ignore them. */
   readonly copies: number;
   /** The number of increments whose outcome was unknown at first and was then resolved by asking the cluster. */
   readonly resolved: number;
@@ -60,7 +61,10 @@ const SESSION_TTL_MS = 60_000;
 const MS_EACH_MAX = 400;
 const LAW = 'each increment takes effect once';
 
-/** Runs the exactly-once audit. Rejects with LawBroken, or with an error that a node or the SDK has thrown. */
+/**
+ * Simulates a cluster and checks that every increment takes effect exactly once. Rejects with `LawBroken` if an
+ * invariant is violated, or with any error that a node or the SDK throws.
+ */
 export async function auditSessions(options: SessionAuditOptions): Promise<SessionAudit> {
   return await new Audit(options).run();
 }
@@ -85,8 +89,8 @@ class Audit implements World {
   constructor(options: SessionAuditOptions) {
     this.#options = { lostPercent: 30, killEveryMs: 5_000, ...options };
     const { seed, nodes: size } = options;
-    // Use the default session limits instead of the low ones that a plan may draw. A client without a session could not
-    // determine the outcome of its writes.
+    // Use the default session limits instead of the low limits that `drawPlan` may choose. With low limits some clients
+    // get no session, and a client without a session cannot determine the outcome of its writes.
     const own = { clients: MACHINES, faults: [], sessionLimits: SESSION_LIMITS };
     const plan = { ...drawPlan(seed, { size }), spares: 0, ...own };
     this.random = new RandomSource(seed);
@@ -164,7 +168,10 @@ class Audit implements World {
     });
   }
 
-  /** Counts the increments in an entry, only when the first node applies it. The laws check that all nodes agree. */
+  /**
+   * Adds the entry's increment requests to `#inLog`. Each log index is counted once, when the first node applies it.
+   * Other checks verify that all nodes apply the same entries.
+   */
   #count(entry: Entry): void {
     if (entry.index <= this.#appliedThrough) return;
     this.#appliedThrough = entry.index;
