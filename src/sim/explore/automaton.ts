@@ -4,9 +4,9 @@ import { checkPromise } from './laws.ts';
 import { type Change, type DiskImage, EMPTY_DISK, type Happening, type NodeState } from './states.ts';
 
 /**
- * A transition table for single nodes, (node state, event) → change, which is filled on demand. A Raft core cannot be
- * cloned, but its behaviour depends only on its events since its start. So a new transition is calculated by replaying
- * those events on a fresh core, and only once, however many cluster states contain that node state.
+ * A lazily filled transition table for a single node: (node state, event) → effect. A Raft core cannot be cloned, but
+ * it is deterministic. So the table computes a missing transition by replaying the node's earlier events on a fresh
+ * core and then applying the new event. All cluster states that contain the same node state share the result.
  */
 export class Automaton {
   readonly #membership: Membership;
@@ -49,8 +49,8 @@ export class Automaton {
   }
 
   /**
-   * Returns the effect of an event on a node state, cached under `key`.
-   * @throws any error of the core or a law, which the exploration reports as a finding.
+   * Returns the effect of the event `what` on a node state. The result is cached under `key`.
+   * @throws if the Raft core throws or an invariant is violated. The exploration reports the error as its finding.
    */
   change(state: NodeState, key: number, what: Happening): Change {
     const known = state.next.get(key);

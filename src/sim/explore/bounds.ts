@@ -1,20 +1,27 @@
-/** The limits of an exhaustive exploration of the Raft core. The counts apply to each explored sequence of events. */
+/**
+ * The limits of an exhaustive state-space exploration of the Raft core. Each count limits how often one kind of event
+ * may occur in a single sequence of events.
+ */
 export interface Bounds {
   readonly nodes: 2 | 3;
-  /** States with a later term are not explored. */
+  /** The highest Raft term to explore. States with a higher term are skipped. */
   readonly termMax: number;
-  /** The number of entries that clients propose. The no-op of each new leader does not count. */
+  /** The maximum number of entries that clients propose. The no-op entry of a new leader does not count. */
   readonly proposals: number;
-  /** The number of election timeouts, summed over all nodes. */
+  /** The maximum number of election timeouts, summed over all nodes. */
   readonly campaigns: number;
-  /** How often a leader's heartbeat timer fires. */
+  /** The maximum number of times that a leader's heartbeat timer fires. */
   readonly heartbeats: number;
-  /** The number of crashes with a restart. For each, every possible number of surviving writes is tried. */
+  /**
+   * The maximum number of crashes, each followed by a restart. For each crash, the exploration tries every number of
+   * unsynced writes that could have reached the disk.
+   */
   readonly crashes: number;
-  /** The number of messages that arrive twice. Lost messages need no limit: every message may also never arrive. */
+  /** The maximum number of duplicate message deliveries. Message loss has no limit: any message may be lost. */
   readonly repeats: number;
   /**
-   * How often a node that was refused a pre-vote for its outdated log may fetch entries (raft/elections/catch-up.ts).
+   * The maximum number of catch-ups. In a catch-up, a node whose pre-vote was rejected because its log is behind
+   * fetches the missing entries from a peer (raft/elections/catch-up.ts).
    */
   readonly catchUps: number;
 }

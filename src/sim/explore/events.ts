@@ -4,7 +4,10 @@ import type { Automaton } from './automaton.ts';
 import { BUDGETS, type Budget } from './bounds.ts';
 import type { Event, GlobalState, Happening, NodeState } from './states.ts';
 
-/** Negative keys identify a node's own events in the transition table. A message's arrival has the message's number. */
+/**
+ * The constants below are the keys of local events in a node's transition table. They are negative because a message
+ * delivery uses the message's non-negative id as its key.
+ */
 const PERSIST = -1;
 const CAMPAIGN = -2;
 const HEARTBEAT = -3;
@@ -12,7 +15,7 @@ const PROPOSE = -10;
 const CRASH = -20;
 const REFUSED = -1_000;
 
-/** Returns all possible next events. A message is lost if its event is never chosen. */
+/** Returns all events that can happen next. Message loss needs no event: a lost message is simply never delivered. */
 export function eventsOf(state: GlobalState, automaton: Automaton): Event[] {
   const events: Event[] = [];
   state.nodes.forEach((_, at) => addOwn(events, state, at));

@@ -10,7 +10,7 @@ import type { Memory } from './states.ts';
 import { Symmetry } from './symmetry.ts';
 
 export interface Stop {
-  /** The most states to explore. */
+  /** The maximum number of states to explore. */
   readonly states: number;
   /** Called regularly; returning true ends the exploration early, for example after a time limit. */
   readonly isEnough?: () => boolean;
@@ -18,20 +18,18 @@ export interface Stop {
 }
 
 export interface Report {
-  /**
-   * The number of cluster states visited; states that differ only in node names count once. `depth` is the number of
-   * events that lead to the deepest state.
-   */
+  /** The number of cluster states visited. States that differ only in node names count once. */
   readonly states: number;
+  /** The number of events that lead to the deepest visited state. */
   readonly depth: number;
-  /** All states within the limits were explored. */
+  /** True if all states within the limits were explored. */
   readonly complete: boolean;
   readonly transitions: number;
-  /**
-   * The number of distinct single-node states. `messages` counts distinct messages, `replays` runs of the real core.
-   */
+  /** The number of distinct single-node states. */
   readonly nodeStates: number;
+  /** The number of distinct messages. */
   readonly messages: number;
+  /** The number of times that a node's events were replayed on a fresh Raft core to compute a transition. */
   readonly replays: number;
   /**
    * The number of visited states in which an entry is committed. If it is 0, the limits were too tight to prove much.
@@ -40,7 +38,7 @@ export interface Report {
   readonly finding: Finding | null;
 }
 
-/** A broken law, and a shortest sequence of events that leads to it. */
+/** A violated invariant (`law`), and a shortest sequence of events that leads to the violation (`story`). */
 export interface Finding {
   readonly law: string;
   readonly depth: number;
@@ -51,8 +49,8 @@ const IDS = ['nodeA', 'nodeB', 'nodeC'];
 const LOOK_UP_EVERY = 4_096;
 
 /**
- * Explores breadth-first, so that the first finding has the shortest sequence. The same limits always give the same
- * report.
+ * Explores all states of a small Raft cluster within `bounds`. The search is breadth-first, so a violation is reported
+ * with a shortest sequence of events. The same limits always give the same report.
  */
 export function explore(bounds: Bounds, stop: Stop): Report {
   return new Exploration(bounds).run(stop);
@@ -114,7 +112,10 @@ class Exploration {
     }
   }
 
-  /** Returns the state after the event; null if the event changes nothing, exceeds the term limit or breaks a law. */
+  /**
+   * Returns the cluster state after the event. Returns null if the event changes nothing, exceeds the term limit, or
+   * violates an invariant. A violation is stored in `#finding`.
+   */
   #take(state: GlobalState, event: Event): GlobalState | null {
     const node = state.nodes[event.at];
     if (node === undefined) return null;

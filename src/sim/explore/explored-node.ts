@@ -20,8 +20,8 @@ const ELECTION_TIMEOUT_MS = 100;
 const WAKES_MAX = 8;
 
 /**
- * A real Raft core with a model disk whose writes complete only when the exploration says so. The node's clock advances
- * only when one of its timers fires, because the laws must hold however the clocks of nodes are related.
+ * A real Raft core with a simulated disk. A write completes only on an explicit `persist` event. Each node has its own
+ * clock, which advances only when one of its timers fires, because Raft must be safe under any clock skew.
  */
 export class ExploredNode {
   readonly id: MemberId;
@@ -61,7 +61,7 @@ export class ExploredNode {
     return this.#raft.status();
   }
 
-  /** Returns a text that identifies the node's state: nodes with equal texts react equally to all future events. */
+  /** Returns a string that identifies the node's state. Nodes with equal strings react identically to all events. */
   fingerprint(): string {
     const log = this.#log.map(nameOf);
     const disk = [this.#disk.hardState, this.#disk.entries.map(nameOf), this.#disk.commitHint];
@@ -117,8 +117,8 @@ export class ExploredNode {
   }
 
   /**
-   * Times the node out and grants its pre-vote with a made-up reply. This loses no behaviour: a peer that would refuse
-   * the pre-vote is equivalent to a peer that grants it and then refuses the real vote.
+   * Fires the node's election timeout and grants its pre-vote with a fabricated reply. Rejected pre-votes need not be
+   * explored: a rejected pre-vote has the same effect as a granted pre-vote followed by a rejected vote.
    */
   #campaign(): void {
     this.#ask();
@@ -192,7 +192,7 @@ export class ExploredNode {
     this.#obey(output);
   }
 
-  /** Completes the log reads and the applying of entries that the core asks for, without any delay. */
+  /** Immediately completes the work that the Raft core requests in `output`: reading the log and applying entries. */
   #obey(output: Output): void {
     for (const fetch of output.fetches) this.#fetch(fetch);
     const through = output.apply[output.apply.length - 1]?.index;
@@ -244,9 +244,11 @@ function leaving(message: Message): Message {
 }
 
 /**
- * Sets the timestamp of an incoming append reply. An acknowledgement is dated as current, because the time matters only
- * to CheckQuorum and never to a law. A refusal is dated as old; otherwise the leader might conclude that the follower
- * has lost entries that it acknowledged after the refusal.
+ * Returns the message with an adjusted `sentAt` if it is an append reply.
+ *
+ * An acknowledgement is dated as recent. This is safe because its time affects only CheckQuorum. A rejection is dated
+ * as old. A rejection that seemed newer than an acknowledgement would make the leader conclude that the follower has
+ * lost acknowledged entries.
  */
 function arriving(message: Message): Message {
   if (message.type !== 'appendReply') return message;

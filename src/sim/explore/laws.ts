@@ -10,7 +10,10 @@ export function hold(holds: boolean, law: string): void {
   if (!holds) throw new ExploredLawBroken(law);
 }
 
-/** Checks that the sender's disk has what the message promises. */
+/**
+ * Checks that a vote request, a granted vote or an append acknowledgement is sent only after the vote or the entries
+ * are on the sender's disk.
+ */
 export function checkPromise(message: Message, disk: DiskImage): void {
   const { term, votedFor } = disk.hardState;
   if (message.type === 'vote') {
@@ -34,8 +37,8 @@ export function checkPromise(message: Message, disk: DiskImage): void {
 export const NOTHING: Memory = { led: [], committed: [], committedIn: [] };
 
 /**
- * Checks Election Safety (one leader for each term, where a restarted node counts as another one) and Leader
- * Completeness.
+ * Checks Election Safety and Leader Completeness for a node that has just won `terms`. Returns `memory` with these
+ * terms added. A term may be won only once, even by the same node after a restart.
  */
 export function elect(memory: Memory, node: NodeState, terms: readonly number[]): Memory {
   if (terms.length === 0) return memory;
@@ -63,7 +66,7 @@ export function commit(memory: Memory, node: NodeState, nodes: readonly NodeStat
   return { led: memory.led, committed, committedIn: terms };
 }
 
-/** Checks Log Matching: logs with the same term at an index are equal up to it. */
+/** Checks Log Matching: if two logs have the same term at an index, they must be equal up to that index. */
 export function checkLogMatching(left: readonly string[], right: readonly string[]): void {
   let at = Math.min(left.length, right.length) - 1;
   while (at >= 0 && termOf(left[at]) !== termOf(right[at])) at -= 1;

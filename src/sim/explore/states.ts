@@ -1,23 +1,26 @@
-/** The states of nodes and of the cluster, and the events between them. */
+/** The types of the state-space exploration: node states, cluster states, and the events that change them. */
 import type { Entry, HardState, MemberId, Message, Position } from '../../raft/index.ts';
 import type { Budget } from './bounds.ts';
 
 /** An event that can happen to one node. */
 export type Happening =
   /**
-   * An election timeout, after which the pre-vote succeeds. Messages of a pre-vote promise nothing, so they are left
-   * out.
+   * The node's election timeout fires and its pre-vote succeeds. The pre-vote messages are not simulated, because they
+   * change no persistent state.
    */
   | { readonly type: 'campaign' }
   /** The clock advances to the next time at which a leader sends a heartbeat or steps down. */
   | { readonly type: 'heartbeat' }
   | { readonly type: 'message'; readonly message: Message }
   | { readonly type: 'propose'; readonly value: number }
-  /** The oldest open write becomes durable and is acknowledged. */
+  /** The node's oldest pending disk write becomes durable, and the Raft core is notified. */
   | { readonly type: 'persist' }
   /** The node crashes and restarts. The first `kept` of its unfinished writes have reached the disk. */
   | { readonly type: 'crash'; readonly kept: number }
-  /** The node's pre-vote fails twice, and the peer `by` refuses it because the peer's log ends later, at `ahead`. */
+  /**
+   * The node's first pre-vote gets no answer. The peer `by` rejects the second pre-vote, because the peer's log, which
+   * ends at `ahead`, is more up to date.
+   */
   | { readonly type: 'refused'; readonly by: MemberId; readonly ahead: Position };
 
 /** The durable state of a node, which survives a crash. */
@@ -29,7 +32,7 @@ export interface DiskImage {
 
 export const EMPTY_DISK: DiskImage = { hardState: { term: 0, votedFor: null }, entries: [], commitHint: 0 };
 
-/** The state of one node, found by running the real core. States with the same fingerprint are treated as one. */
+/** The state of one node, computed by running the real Raft core. States with equal `fingerprint` count as one. */
 export interface NodeState {
   readonly number: number;
   readonly id: MemberId;
@@ -39,12 +42,14 @@ export interface NodeState {
   readonly openWrites: number;
   readonly committed: number;
   readonly last: { readonly index: number; readonly term: number };
-  /**
-   * The node's log in memory, with each entry as the text of `nameOf`. `onDisk` is the durable log in the same form.
-   */
+  /** The node's log in memory. Each entry is a short string of its term and value (see `nameOf`). */
   readonly log: readonly string[];
+  /** The node's durable log, in the same form as `log`. */
   readonly onDisk: readonly string[];
-  /** The disk at the node's last start. Starting from it and replaying `history` reproduces this state. */
+  /**
+   * The disk contents at the node's last start. Starting a node from this disk and replaying the events in `history`
+   * reproduces this node state.
+   */
   readonly origin: DiskImage;
   readonly history: readonly Happening[];
   readonly next: Map<number, Change>;
@@ -53,7 +58,7 @@ export interface NodeState {
 /** The effect of one event on one node. */
 export interface Change {
   readonly to: NodeState;
-  /** The messages that the node sent, by their numbers in the `Automaton`. */
+  /** The ids of the messages that the node sent. `Automaton.message` returns the message for an id. */
   readonly sent: readonly number[];
   /** The terms in which the node became leader during this event. */
   readonly elected: readonly number[];
@@ -66,15 +71,15 @@ export interface Event {
   /** The key of this event in the node state's transition table, `NodeState.next`. */
   readonly key: number;
   readonly costs: Budget | null;
-  /** The number of the message that the event removes from the network; null if it removes none. */
+  /** The id of the message that this event removes from the network; null if the event removes no message. */
   readonly takes: number | null;
 }
 
-/** What the laws must remember about earlier states: past leaders and committed entries. */
+/** The facts about earlier states that the invariant checks need: past leaders and committed entries. */
 export interface Memory {
   /** Terms that have had a leader. */
   readonly led: readonly number[];
-  /** The committed entries from index 1 on, each as the text of `nameOf`. */
+  /** The committed entries from index 1 on. Each entry is a short string of its term and value (see `nameOf`). */
   readonly committed: readonly string[];
   /** For each entry of `committed`, the term in which it was committed. */
   readonly committedIn: readonly number[];
@@ -84,15 +89,15 @@ export interface Memory {
 export interface GlobalState {
   readonly nodes: readonly NodeState[];
   /**
-   * The numbers of the messages in transit, ascending and without duplicates. Equal messages in transit are merged; a
-   * second delivery is explored through the `repeats` budget.
+   * The ids of the messages in transit, in ascending order. Identical messages are listed once. The exploration covers
+   * duplicate deliveries separately, up to `Bounds.repeats` times.
    */
   readonly flying: readonly number[];
-  /** How many events of each limited kind may still happen, in the order of BUDGETS. */
+  /** How many more events of each limited kind (proposals, crashes, …) may happen, in the order of `BUDGETS`. */
   readonly left: readonly number[];
   readonly memory: Memory;
   readonly depth: number;
   readonly before: GlobalState | null;
-  /** The event that led here from `before`. */
+  /** The event that led from the state `before` to this state; null for the initial state. */
   readonly event: Event | null;
 }

@@ -3,8 +3,9 @@ import type { Automaton } from './automaton.ts';
 import type { GlobalState } from './states.ts';
 
 /**
- * Treats states that differ only in the names of nodes as one. The key of a state is the smallest one among all
- * renamings. It is a hash of 53 bits: with ten million states the probability that two share one is 1 in 200.
+ * Symmetry reduction: gives the same key to cluster states that differ only in the names of nodes. The key is the
+ * smallest hash of the state over all permutations of the names. A hash has 53 bits, so the probability of any
+ * collision among ten million states is about 1 in 200.
  */
 export class Symmetry {
   readonly #automaton: Automaton;
@@ -24,7 +25,8 @@ export class Symmetry {
   }
 
   /**
-   * Returns the state's hash under one renaming. Hashes of nodes and messages are summed, so their order is ignored.
+   * Returns the hash of the state under one permutation of the node names. The hashes of nodes and messages are summed,
+   * so that their order does not affect the result.
    */
   #keyOf({ nodes, flying }: GlobalState, renaming: Renaming, rest: Hash): number {
     let { high, low } = rest;
@@ -43,7 +45,8 @@ export class Symmetry {
   }
 
   /**
-   * Returns the hash of the parts of a state that contain no node names: the remaining budgets and the laws' memory.
+   * Returns the hash of the parts of a state that contain no node names: the remaining event counts (`left`), and the
+   * past leader terms and committed entries (`memory`).
    */
   #restOf({ left, memory }: GlobalState): Hash {
     const text = `${left.join()} ${memory.led.join()} ${memory.committed.join()} ${memory.committedIn.join()}`;
@@ -119,7 +122,7 @@ interface Hash {
   readonly low: number;
 }
 
-/** cyrb53 (public domain, bryc): two mixed lanes of 32 bits. */
+/** The cyrb53 string hash (public domain, by bryc). Returns the hash as two 32-bit halves. */
 function hashOf(text: string): Hash {
   let high = 0xdeadbeef;
   let low = 0x41c6ce57;
