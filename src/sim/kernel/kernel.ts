@@ -1,13 +1,16 @@
 /**
- * Virtual time. Events run one after another, each to its end, and the clock jumps from one to the next. Nothing waits
- * for the real clock. The same events always lead to the same history.
+ * The simulator's event loop, which runs on virtual time. Events run one at a time, each to completion, and the clock
+ * jumps to the time of the next event. Nothing waits for the real clock, so runs are reproducible.
  *
- * Promises are allowed (opening the storage and the SDK use them) on one condition: code that settles a promise must
- * call `promised()`. Then all reactions run before the next event, however long their chain.
+ * Simulated code may use promises, as the storage and the SDK do. Code that settles a promise must call `promised()`.
+ * The kernel then runs all pending promise callbacks before the next event.
  */
 import { EventHeap } from './event-heap.ts';
 
-/** More events than this at one virtual time end the run as a busy loop: a task keeps scheduling itself for "now". */
+/**
+ * The maximum number of events at one virtual time. Beyond it the run fails, because a task is probably rescheduling
+ * itself with no delay in an endless loop.
+ */
 const EVENTS_AT_ONCE_MAX = 200_000;
 
 /** Cancels a scheduled task. Has no effect once the task has run. */
@@ -38,12 +41,15 @@ export class Kernel {
     };
   }
 
-  /** Call this whenever a promise is settled, so that the kernel lets its callbacks run before the next event. */
+  /** Call this whenever a promise is settled. The kernel then runs the promise's callbacks before the next event. */
   readonly promised = (): void => {
     this.#promised = true;
   };
 
-  /** Makes `run` reject with this error. For errors that no caller could catch. Only the first error is reported. */
+  /**
+   * Makes `run` reject with `error`. Use it where a thrown error would not reach `run`, for example in a promise
+   * callback. Only the first error is reported.
+   */
   readonly fail = (error: unknown): void => {
     this.#failure ??= { error };
   };

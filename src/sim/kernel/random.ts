@@ -1,7 +1,7 @@
 /**
- * Random numbers by name and position: draw k of stream s is a hash of (seed, s, k). The draws of one stream do not
- * influence those of another. So a fault can be removed from a history without changing the rest of it. Only 32-bit
- * integer arithmetic is used, which gives the same numbers on every machine and every version of Node.
+ * Deterministic random numbers in named streams. The k-th number of stream s is a hash of (seed, s, k), so the streams
+ * are independent. Removing a fault from a run therefore does not shift the numbers of other streams. The generator
+ * uses only 32-bit integer arithmetic, so it gives the same numbers on every machine and every version of Node.js.
  */
 
 export interface RandomStream {
@@ -10,7 +10,7 @@ export interface RandomStream {
   below(bound: number): number;
   /** Returns a whole number in [min, max]. */
   between(min: number, max: number): number;
-  /** Returns true with this probability in percent, which may have two decimals. */
+  /** Returns true with a probability of `percent` %. `percent` may have up to two decimal places. */
   chance(percent: number): boolean;
   /** Returns a random item. Throws if the list is empty. */
   pick<T>(items: readonly T[]): T;
@@ -86,7 +86,7 @@ function mix(word: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** FNV-1a over UTF-16 units. */
+/** Returns the 32-bit FNV-1a hash of the string's UTF-16 code units. */
 function hashOf(text: string): number {
   let h = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) h = Math.imul(h ^ text.charCodeAt(at), 0x01000193);

@@ -1,7 +1,7 @@
 const PRIME_A = 0x01000193;
 const PRIME_B = 0x85ebca6b;
 
-/** A hash of a whole history. Two runs that differ have different hashes, except for collisions. */
+/** An incremental hash of a simulation's trace. Comparing the hashes of two runs shows whether they were identical. */
 export class TraceHash {
   #a = 0x811c9dc5;
   #b = 0x9e3779b9;
@@ -19,7 +19,7 @@ export class TraceHash {
   }
 
   bytes(bytes: Uint8Array): void {
-    // `#take` is inlined here with local variables for speed: every network frame of a run passes through this loop.
+    // The body of `#take` is inlined below for speed, because every byte of simulated traffic passes through this loop.
     let a = this.#a;
     let b = this.#b;
     for (const byte of bytes) {
@@ -31,7 +31,7 @@ export class TraceHash {
     this.#take(bytes.length);
   }
 
-  /** Returns 16 lower-case hex digits. */
+  /** Returns the hash as 16 lower-case hex digits. */
   hex(): string {
     return [this.#a, this.#b].map((lane) => (lane >>> 0).toString(16).padStart(8, '0')).join('');
   }
