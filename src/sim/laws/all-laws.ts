@@ -21,7 +21,9 @@ import { ShadowLogs } from './model/shadow-logs.ts';
 import { StateMachineSafety } from './raft/state-machine-safety.ts';
 import { VotesForAsGood } from './raft/election-restriction.ts';
 
-/** The records that several laws read. Each observation updates them before any law sees that observation. */
+/**
+ * The data that several invariant checks share. `Laws.observe` updates it with each node event before the checks run.
+ */
 export interface Books {
   readonly shadows: ShadowLogs;
   readonly history: CommitHistory;
@@ -34,8 +36,8 @@ export function newBooks(): Books {
 }
 
 /**
- * Creates the laws in the order of checking. If one observation breaks two laws, only the first is reported, so laws
- * about causes come before laws about their effects.
+ * Creates the invariant checks ("laws") in the order in which they run. If one event violates two invariants, only the
+ * first violation is reported. So the checks for root causes come before the checks for their consequences.
  */
 export function lawsFor(voters: readonly MemberId[], books: Books, budget: MessageBudgetOptions): Law[] {
   const { shadows, history, hashes } = books;
@@ -60,19 +62,19 @@ export function lawsFor(voters: readonly MemberId[], books: Books, budget: Messa
   ];
 }
 
-/** All laws of one cluster. `observe` needs every observation in order. */
+/** Checks all invariants ("laws") of one cluster. The caller must pass every node event to `observe`, in order. */
 export class Laws {
   readonly #books: Books;
   readonly #hearers: Readonly<Record<ObservationType, readonly Law[]>>;
   #broken: LawBroken | null = null;
 
-  /** `more` adds further laws, such as those that need to know the run's fault schedule. */
+  /** `more` lists additional invariant checks, for example checks that need the run's fault schedule. */
   constructor(voters: readonly MemberId[], budget: MessageBudgetOptions, more: readonly Law[] = []) {
     this.#books = newBooks();
     this.#hearers = byType([...lawsFor(voters, this.#books, budget), ...more]);
   }
 
-  /** The first violation of a law, or null. It is kept here because the code under test may catch the thrown error. */
+  /** The first invariant violation, or null. It is stored because the code under test may swallow the thrown error. */
   get broken(): LawBroken | null {
     return this.#broken;
   }
@@ -82,7 +84,7 @@ export class Laws {
     return this.#books.history.lastIndex;
   }
 
-  /** Passes an observation to all laws that listen for its type. @throws LawBroken */
+  /** Passes a node event to every invariant check that subscribes to the event's type. @throws LawBroken */
   observe(observation: Observation, nowMs: number): void {
     this.#books.shadows.observe(observation);
     this.#books.history.observe(observation);

@@ -1,12 +1,12 @@
 /**
- * After a restart, everything that was durable is still there, and nothing that was never written (Raft dissertation
- * §3.8). Writes form one ordered stream and are stored as a whole or not at all. So after a restart a disk contains a
- * prefix of the writes, which includes all synced writes.
+ * Invariant: after a restart, a node has everything that was durable and nothing that it never wrote (Raft dissertation
+ * §3.8). Writes are ordered and atomic. So after a restart the disk must contain a prefix of the writes, and that
+ * prefix must include all synced writes. In the example, #n is a write, and an entry is shown as index@term.
  *
- *   n1 persists #1 (1@1), #2 (2@1), #3 (3@1), is durable through #2, ends
- *   n1 opens with 1@1 2@1, or with 1@1 2@1 3@1       allowed
- *   n1 opens with 1@1                                <- broken: an acknowledged write is lost
- *   n1 opens with 1@1 2@1 3@2                        <- broken: this was never written
+ *   n1 writes #1 (1@1), #2 (2@1), #3 (3@1), syncs through #2, and crashes
+ *   n1 restarts with 1@1 2@1, or with 1@1 2@1 3@1    allowed
+ *   n1 restarts with 1@1                             <- broken: an acknowledged write is lost
+ *   n1 restarts with 1@1 2@1 3@2                     <- broken: 3@2 was never written
  */
 import { type Law, LawBroken, type Observation } from '../model/law.ts';
 import type { ShadowLogs } from '../model/shadow-logs.ts';

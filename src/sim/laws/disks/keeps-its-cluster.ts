@@ -1,12 +1,12 @@
 /**
- * A node that belongs to a cluster knows this as long as its data directory exists, because the genesis record is
- * durable before the node votes. A node that forgot it could take part in founding another cluster with votes that it
- * has already given.
+ * Invariant: a data directory never forgets which cluster it has joined. A node must sync the genesis record (the
+ * cluster id and the first voters) before it votes. A node that lost this record could help to found a second cluster
+ * and so use its votes twice.
  *
- *   n1 creates the directory d1, joins cluster c with it, ends
- *   n1 opens d1, which knows c                       allowed
- *   n1 opens d1, which knows no cluster              <- broken: the genesis record was not on the disk
- *   n1 opens d2, which knows no cluster              allowed: d1 was deleted
+ *   n1 creates the directory d1, joins cluster c, and crashes
+ *   n1 opens d1, which names cluster c               allowed
+ *   n1 opens d1, which names no cluster              <- broken: the genesis record was not on the disk
+ *   n1 opens d2, which names no cluster              allowed: d1 was deleted
  */
 import { type Law, LawBroken, type Observation } from '../model/law.ts';
 

@@ -1,15 +1,15 @@
 /**
- * What a node promises in a message is on its disk when the message is sent (Raft figure 2, "updated on stable storage
- * before responding"; dissertation §3.8). This includes vote requests and appends; otherwise the node could lead a term
- * twice.
+ * Invariant: a node sends a message only after the state that the message promises is on the node's disk (Raft figure
+ * 2, "updated on stable storage before responding"; dissertation §3.8). The rule also covers vote requests and appends.
+ * Without it, a node could crash, forget its term, and lead that term a second time.
  *
- *   message                promises                                             on the sender's disk
- *   vote, append           "I am the only candidate or leader of term T"        term T, vote for itself
- *   voteReply, granted     "I vote for no other candidate in T"                 term T, vote for the receiver
- *   appendReply, accepted  "I have your log up to m"                            term T, and m as the receiver has it
+ *   message                promise                                          required on the sender's disk
+ *   vote, append           "I am the only candidate or leader of term T"    term T, vote for itself
+ *   voteReply, granted     "I vote for no other candidate in T"             term T, vote for the receiver
+ *   appendReply, accepted  "I have your log up to index m"                  term T, the receiver's entry at index m
  *
- *   n2 writes "term 2, vote for n1", sends n1 its vote, the write becomes durable
- *     <- broken: a crash in between forgets the vote
+ *   n2 writes "term 2, vote for n1" and sends its vote to n1 before the write is durable
+ *     <- broken: if n2 crashed now, it would forget its vote
  */
 import type { MemberId, Message } from '../../../raft/index.ts';
 import { type Law, LawBroken, type Observation } from '../model/law.ts';
@@ -58,8 +58,9 @@ export class PromiseBeforeFsync implements Law {
   }
 
   /**
-   * Returns why an acknowledgement up to `match` is not backed by the follower's disk, or null if it is. The terms at
-   * `match` are compared only while the receiver still leads that term, because only then is its entry known.
+   * Checks that a follower's disk has the entries that the follower acknowledges, up to index `match`. Returns an error
+   * text, or null if the check passes. The entry at `match` is compared with the leader's entry only while the leader
+   * still leads the message's term, because afterwards the leader's log may have changed.
    */
   #brokenAck(sender: NodeShadow, message: Message, match: number): string | null {
     const held = sender.disk.log.termAt(match);

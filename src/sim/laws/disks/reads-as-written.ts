@@ -1,6 +1,7 @@
 /**
- * Reading a log returns the entries that were written. This matters because a leader sends what it reads to followers
- * that are behind. Only index and term are compared, which is enough because of Log Matching.
+ * Invariant: a read of the log returns the entries that were written. A leader relies on this when it reads entries
+ * from disk for a lagging follower. The check compares only index and term (shown as index@term), which identify an
+ * entry because of Log Matching.
  *
  *   n1 has 1@1 2@1 3@1 on its disk, truncates from 3, appends 3@2
  *   n1 reads from 2: 2@1 3@2                         allowed

@@ -1,7 +1,8 @@
 /**
- * The history of committed entries, built from what nodes claim: the commit index of an append, a write or a status, or
- * an applied entry. The first claim for an index decides which entry it has (as in TigerBeetle's state_checker).
- * Whether the claim was right is checked by the laws.
+ * Records which entries are committed, according to the nodes' own reports. A node reports a commit by applying an
+ * entry, or through the commit index in an append, a disk write or its status. The first report for an index determines
+ * the entry at that index (as in TigerBeetle's state_checker). Separate invariant checks verify that the report was
+ * correct. In the example, an entry is shown as index@term.
  *
  *   n1 leads term 3 with log 1@1 2@3 3@3 and sends commit 2      ->  history 1@1 2@3, committed in term 3
  */
@@ -12,7 +13,7 @@ import type { NodeShadow, ShadowLogs } from './shadow-logs.ts';
 export class CommitHistory {
   readonly #shadows: ShadowLogs;
   readonly #terms: Term[] = [];
-  /** For each term, the highest index that a node in that term was the first to report as committed. */
+  /** Maps each term to the highest index that was first reported as committed by a node in that term. */
   readonly #highest = new Map<Term, LogIndex>();
   #claimant: MemberId | null = null;
   #committedIn: Term | null = null;
@@ -25,7 +26,7 @@ export class CommitHistory {
     return this.#terms.length;
   }
 
-  /** The node that was the first to report the last entry as committed. */
+  /** The node that first reported the newest committed entry as committed. */
   get claimant(): MemberId | null {
     return this.#claimant;
   }

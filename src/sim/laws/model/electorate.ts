@@ -1,10 +1,10 @@
 /**
- * Determines the voters whose disks count for an entry. The last membership up to the entry decides (Raft §6),
- * according to the committed log. A joint membership has two halves that each need a majority. Once it is committed,
- * the old voters have agreed to their removal.
+ * Determines which voters must store an entry before it may be committed. They are the voters of the last committed
+ * membership at or before the entry (Raft §6). A joint membership entry needs a majority of both the old and the new
+ * voters. Later entries need only the new voters, because the old voters have agreed to their removal.
  *
- *   log      … 7       8 joint               9        10 without the old
- *   voters   ABC       ABD, and ABC too      ABD      ABD
+ *   log index   … 7     8 (joint membership)    9      10 (final membership)
+ *   voters      ABC     ABD and ABC             ABD    ABD
  */
 import type {
   DurableState,
@@ -19,7 +19,7 @@ import type { CommitHistory } from './commit-history.ts';
 export class Electorate {
   #founders: Membership;
   readonly #history: CommitHistory;
-  /** All memberships that nodes have written to their disks, by position. */
+  /** All membership entries that any node has written to its disk, keyed by "index@term". */
   readonly #changes = new Map<string, MembershipEntry>();
 
   constructor(founders: readonly MemberId[], history: CommitHistory) {
@@ -28,8 +28,9 @@ export class Electorate {
   }
 
   /**
-   * Takes the founding voters from the log of a starting node. They can differ from the expected founders: if a node's
-   * first directory was damaged before the cluster was founded, its next incarnation is the founder.
+   * Reads the cluster's initial voters from the log of a starting node. They can differ from the voters passed to the
+   * constructor: a node whose data directory was damaged before the cluster was founded takes part in the founding with
+   * a new directory, and therefore with a new member id.
    */
   started({ memberships: [first] }: DurableState): void {
     if (first?.index === 0) this.#founders = first.membership;
@@ -40,7 +41,10 @@ export class Electorate {
       if (entry.kind === 'membership') this.#changes.set(`${entry.index}@${entry.term}`, entry);
   }
 
-  /** Returns the sets of voters in each of which a majority must have the entry: two for a joint membership entry. */
+  /**
+   * Returns the sets of voters that must each have the entry at `index` on a majority of their disks. There are two
+   * sets (new and old voters) for a joint membership entry, and one set for any other entry.
+   */
   halvesFor(index: LogIndex): readonly (readonly MemberId[])[] {
     const last = this.#committedIn(0, index).at(-1);
     const { voters, outgoing } = last?.membership ?? this.#founders;

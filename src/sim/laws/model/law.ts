@@ -1,8 +1,9 @@
 /**
- * The input of a law, and the error for a broken law. A law is an invariant that the simulator checks.
+ * A law is an invariant that the simulator checks. This file defines the node events that a law observes, and the error
+ * that reports a violation.
  *
- * A law sees the events of all nodes in their true order and judges the cluster as a whole. It relies on stored data
- * and sent messages rather than on what a node reports about itself.
+ * A law sees the events of all nodes in the order in which they happened, so it can check the cluster as a whole. It
+ * relies on stored data and sent messages rather than on what a node reports about itself.
  */
 import type {
   DurableState,
@@ -16,7 +17,7 @@ import type {
   WriteSeq,
 } from '../../../raft/index.ts';
 
-/** An event of one node. */
+/** An event on one node, which the simulator reports to the invariant checks. */
 export type Observation =
   /** The node has opened a data directory. `cluster` is the cluster id stored in it, or null if there is none yet. */
   | {
@@ -25,7 +26,7 @@ export type Observation =
       readonly directory: string;
       readonly cluster: string | null;
     }
-  /** The node's data directory belongs to this cluster from now on. */
+  /** The node's data directory has become part of the cluster with the id `cluster`. */
   | {
       readonly type: 'founded';
       readonly node: MemberId;
@@ -49,9 +50,12 @@ export type Observation =
    * may survive, each write as a whole or not at all.
    */
   | { readonly type: 'ended'; readonly node: MemberId }
-  /** A write was passed to the disk. */
+  /** The node has issued a disk write, which is not durable yet. */
   | { readonly type: 'persist'; readonly node: MemberId; readonly write: Write }
-  /** All writes up to the sequence number `through` are synced. The laws learn this before the node does. */
+  /**
+   * All of the node's writes up to the sequence number `through` are synced. The invariant checks receive this event
+   * before the node itself is notified.
+   */
   | { readonly type: 'durable'; readonly node: MemberId; readonly through: WriteSeq }
   /** The node has read its log from index `from` on and got these entries. */
   | {
@@ -60,7 +64,7 @@ export type Observation =
       readonly from: LogIndex;
       readonly entries: readonly Entry[];
     }
-  /** A raft message was sent. */
+  /** The node has sent a Raft message. */
   | { readonly type: 'sent'; readonly node: MemberId; readonly message: Message }
   /** The node has applied an entry. `digest` is the hash of its state afterwards, or null if none was calculated. */
   | {
@@ -69,28 +73,34 @@ export type Observation =
       readonly entry: Entry;
       readonly digest: string | null;
     }
-  /** The node has answered a bounded read from its state at index `applied`, claiming an age of at most `ageMs`. */
+  /**
+   * The node has answered a bounded-staleness read from its state at log index `applied`. The answer claims that this
+   * state is at most `ageMs` old.
+   */
   | { readonly type: 'answered'; readonly node: MemberId; readonly applied: LogIndex; readonly ageMs: number }
-  /** A turn of the node's event loop has ended, with this Raft status. */
+  /** The node has finished one iteration of its event loop. `status` is its Raft status afterwards. */
   | { readonly type: 'turned'; readonly node: MemberId; readonly status: RaftStatus };
 
 export type ObservationType = Observation['type'];
 
 export interface Law {
   readonly name: string;
-  /** The types of observations that the law gets. Filtering saves time, as `turned` and `sent` are very frequent. */
+  /**
+   * The event types that this invariant check subscribes to. Filtering saves time, because `turned` and `sent` events
+   * are very frequent.
+   */
   readonly hears: readonly ObservationType[];
-  /** Checks one observation. @throws LawBroken */
+  /** Checks one node event against the invariant. @throws LawBroken */
   observe(observation: Observation, nowMs: number): void;
 }
 
-/** The cluster has broken a law. The message names the law, the node and the time, and describes the event. */
+/** Reports a violated invariant ("law"). The message names the invariant, node and time, and says what happened. */
 export class LawBroken extends Error {
   readonly law: string;
-  /** The member id or name of the node that broke the law; null if no single node did. */
+  /** The member id or name of the node that violated the invariant; null if no single node is responsible. */
   readonly node: string | null;
   readonly atMs: number;
-  /** What happened: the error message without the law, the node and the time. */
+  /** A description of the violation: the error message without the invariant's name, the node and the time. */
   readonly sentence: string;
 
   constructor(law: string, node: string | null, atMs: number, sentence: string) {

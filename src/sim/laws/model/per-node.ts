@@ -1,6 +1,6 @@
 import type { MemberId } from '../../../raft/index.ts';
 
-/** One record for each node, created when the node is first observed. */
+/** A map from node id to a value of type `T`. The value for a node is created on first access. */
 export class PerNode<T> {
   readonly #records = new Map<MemberId, T>();
   readonly #make: (node: MemberId) => T;
@@ -17,7 +17,7 @@ export class PerNode<T> {
     return made;
   }
 
-  /** Returns all nodes with their records, in the order in which the nodes were first observed. */
+  /** Returns all node ids with their values, in the order of first access. */
   all(): IterableIterator<[MemberId, T]> {
     return this.#records.entries();
   }

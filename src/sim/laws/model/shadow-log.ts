@@ -1,8 +1,8 @@
 import type { HardState, LogIndex, Position, Term, Write } from '../../../raft/index.ts';
 
 /**
- * A model of a node's log that stores only the term of each entry. Index and term identify an entry, because of Log
- * Matching, which another law checks.
+ * A model of a node's log that stores only the term of each entry. That is enough, because index and term (shown as
+ * index@term) identify an entry. log-matching.ts checks this property.
  *
  *   index   1 2 3 4 5
  *   term    1 1 2 2 4     -> last is 5@4
@@ -23,7 +23,10 @@ export class ShadowLog {
     return index === 0 ? 0 : this.#terms[index - 1];
   }
 
-  /** Applies a write. Returns null, or an error text at the first entry whose index does not continue the log. */
+  /**
+   * Applies a write to this model of the log. Returns an error text if the index of an appended entry does not directly
+   * follow the end of the log, and null otherwise.
+   */
   perform(write: Write): string | null {
     if (write.truncateFrom !== null && write.truncateFrom <= this.lastIndex) {
       this.#terms.length = Math.max(0, write.truncateFrom - 1);

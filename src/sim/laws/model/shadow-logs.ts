@@ -1,11 +1,12 @@
 /**
- * What each node has passed to its disk and what the disk contains, rebuilt from observations alone. The laws check the
- * behaviour of the nodes against this model.
+ * A model of each node's disk, built only from observed events. It tracks which writes the node has issued and which of
+ * them are durable. The invariant checks compare the behaviour of the nodes with this model.
  *
- *   persist #4, #5, #6      written   = everything that was passed   (the node's memory may be ahead of it)
- *   durable through #4      disk      = after #4;  pending = #5, #6
+ *   event                   model afterwards (#n is a write)
+ *   persist #4, #5, #6      written = the state after #6 (the node's memory may be further ahead)
+ *   durable through #4      disk = the state after #4;  pending = #5, #6
  *   ended                   memory is lost; #5, or #5 and #6, may still have reached the disk
- *   started                 the disk must be as after #4, #5 or #6; anything else breaks the durability law
+ *   started                 the disk must have the state after #4, #5 or #6, or durability is violated
  */
 import type { Entry, HardState, MemberId, Position, Term, Write } from '../../../raft/index.ts';
 import type { Observation } from './law.ts';
@@ -20,27 +21,31 @@ export class NodeShadow {
   /** Writes that the node has issued and that are not known to be durable, oldest first. */
   readonly pending: Write[] = [];
   running = false;
-  /** How often the node has started; 0 before the first start. Not the incarnation of its data directory. */
+  /** How often the node's process has started. Unrelated to the incarnation (directory id) in a member id. */
   incarnation = 0;
-  /** The newest term that the node has led, and the number of the start in which it led; 0 if it has never led. */
+  /** The newest term in which the node was leader; 0 if it was never leader. */
   ledTerm: Term = 0;
+  /** The value of `incarnation` (the count of process starts) when the node was last seen as leader. */
   ledIncarnation = 0;
   /** Describes how the data found at the last start differed from what was written; null if nothing was lost. */
   loss: string | null = null;
   /** The term and vote that were certainly on the disk before the last start. */
   durableBefore: HardState = { term: 0, votedFor: null };
-  /** Describes a gap or a wrong order in the last write, or in the log found at the start; null if there is none. */
+  /**
+   * An error text if the last write was out of order or left a gap in the log, or if the log had a gap when the node
+   * started. Otherwise null.
+   */
   disorder: string | null = null;
   #nextSeq = 0;
 
-  /** Whether the node's current process has been seen to lead the newest term that the node has written. */
+  /** Whether the node has been seen as leader of its current term since its process last started. */
   get leads(): boolean {
     return this.running && this.ledIncarnation === this.incarnation && this.ledTerm === this.written.term;
   }
 
   /**
-   * Returns the term of the entry at `index`. For a leader this includes entries that it has not passed to the disk
-   * yet, which have its own term.
+   * Returns the term of the entry at `index`. A leader may have entries in memory that it has not written yet. So for
+   * an index beyond a leader's written log, this returns the leader's own term.
    */
   termAt(index: number): Term | undefined {
     return this.written.log.termAt(index) ?? (this.leads ? this.ledTerm : undefined);
@@ -101,8 +106,9 @@ export class NodeShadow {
   }
 
   /**
-   * Whether the node has correctly replaced its log by a received snapshot whose last entry it lacked. In that case the
-   * log must be empty after the snapshot, and term and vote must be unchanged.
+   * Whether the state found at a start results from installing a snapshot, ending at `base`, that replaced the whole
+   * log. This requires that the old log lacked the entry `base`, that the new log has no entries after `base`, and that
+   * term and vote are unchanged.
    */
   #isBegunAnew(found: HardState, terms: readonly Term[], base: Position): boolean {
     const { disk } = this;

@@ -1,10 +1,10 @@
 /**
- * A process applies every entry exactly once, in the order of the log, from 1 (Raft §5.3). Its state machine is in
- * memory, so a new process starts again at index 1, or after the last entry of its snapshot.
+ * Invariant: a process applies every entry exactly once and in log order (Raft §5.3). The state machine is kept in
+ * memory, so a restarted process begins again at index 1, or after the last entry of its snapshot.
  *
- *   n1 applies 1, 2, 2       <- broken: an increment counts twice
- *   n1 applies 1, 3          <- broken: a write is missing
- *   n1 applies 1, 2, ends, starts, applies 1       allowed
+ *   n1 applies 1, 2, 2                       <- broken: an increment counts twice
+ *   n1 applies 1, 3                          <- broken: a write is missing
+ *   n1 applies 1, 2, restarts, applies 1     allowed
  */
 import { type Law, LawBroken, type Observation } from '../model/law.ts';
 import { PerNode } from '../model/per-node.ts';

@@ -1,13 +1,15 @@
 /**
- * A learner becomes a voter only after it has caught up: it has stored everything that the leader knew to be committed
- * two seconds earlier (dissertation §4.2.1). The leader checks its learners every half second, against the commit index
- * of its previous check. The law allows two seconds, because the leader's clock may be slow.
+ * Invariant: a learner becomes a voter only after it has caught up (dissertation §4.2.1). It must have stored every
+ * entry that the leader knew to be committed two seconds earlier. The leader itself is stricter: every half second it
+ * compares its learners with the commit index of the previous comparison. This check allows two seconds, because the
+ * leader's clock may be slow.
  *
- * Data is safe without this rule. But a majority that needs the new voter could not commit anything until it has
- * received the rest of the log, so the cluster would stop for that time.
+ * The rule protects availability, not data. A majority that includes a lagging new voter cannot commit anything until
+ * that voter has received the rest of the log.
  *
- *   n1 leads, committed is 9 for two seconds; n4 is a learner and has stored 9   n1 makes n4 a voter   allowed
- *   the same, and n4 has stored 4                                             n1 makes n4 a voter   <- broken
+ *   n1 leads, its commit index has been 9 for two seconds, and it promotes the learner n4
+ *   n4 has stored 9 entries      allowed
+ *   n4 has stored 4 entries      <- broken
  */
 import type { LogIndex, MemberId, RaftStatus, Write } from '../../../raft/index.ts';
 import { type Law, LawBroken, type Observation } from '../model/law.ts';
@@ -17,13 +19,14 @@ import type { ShadowLogs } from '../model/shadow-logs.ts';
 const LAG_MS = 2_000;
 const SAMPLE_MS = 100;
 /**
- * The most that `awakeMs` advances between two runs of a node's event loop. A longer gap means that the process was
- * paused. A paused leader cannot check its learners, so the pause must not count towards `LAG_MS`.
+ * The longest gap between two event-loop iterations of a node that counts as running time (`awakeMs`). A longer gap
+ * means that the process was paused. A paused leader cannot check its learners, so the pause must not count towards a
+ * learner's lag.
  */
 const GAP_MS = 100;
 
 interface Sample {
-  /** When the sample was taken, on the leader's `awakeMs` clock, which leaves out pauses of the process. */
+  /** When the sample was taken, measured in the leader's running time (`awakeMs`), which excludes process pauses. */
   readonly atMs: number;
   readonly committed: LogIndex;
 }

@@ -1,10 +1,10 @@
 /**
- * A leader commits by counting only entries of its own term. Earlier entries are committed together with them (Raft
- * §5.4.2).
+ * Invariant: a leader counts replicas only to commit entries of its own term. Entries of earlier terms are committed
+ * indirectly, together with such an entry (Raft §5.4.2).
  *
- * To lose an entry in this way, figure 8 of the paper needs five nodes, four elections and a rare order of events. This
- * law already sees the first step: a commit index that ends at an entry of an earlier term, although no earlier leader
- * has reported it.
+ * A violation rarely loses an entry: figure 8 of the paper needs five nodes, four elections and a rare order of events.
+ * So this check detects the first step already: a leader is the first to report an entry of an earlier term as its
+ * commit index. In the example, an entry is shown as index@term.
  *
  *   n1 leads term 4, its log is 1@1 2@2 3@4, all on three of five disks
  *   n1 reports 3 as committed   allowed, and 2@2 with it

@@ -1,11 +1,13 @@
 /**
- * When an entry is first reported as committed, it is on the disks of a majority of the voters (Raft §5.3; dissertation
- * §3.5 and §10.2.1: a leader may commit without its own disk, but never without a majority).
+ * Invariant: when an entry is first reported as committed, it is on the disks of a majority of the voters (Raft §5.3).
+ * The majority need not include the leader (dissertation §3.5 and §10.2.1). electorate.ts determines the voters.
  *
- * This law reads the disks and not the acknowledgements. So it detects a sync that was reported too early and a
- * majority that was counted wrongly. It also detects a stored commit index that was never reached, which would be
- * served as data after a restart. The log determines who votes (electorate.ts). A voter whose disk has lost data still
- * counts with the data that it had, because the node rejoins as a different member.
+ * The check looks at the disks, not at the acknowledgements. So it detects a sync that was reported too early and a
+ * majority that was counted wrongly. It also detects a node that starts with a stored commit index that the cluster
+ * never reached; that node would serve uncommitted data.
+ *
+ * A voter whose disk was wiped still counts with the entries that it had, because the node rejoins under a new member
+ * id. In the example, an entry is shown as index@term.
  *
  *   disks   n1 1@1 2@1 3@1    n2 1@1 2@1    n3 1@1
  *   n1 sends commit 2       allowed: n1 and n2 have 2@1
@@ -45,7 +47,10 @@ export class CommittedOnQuorum implements Law {
     if (this.#history.lastIndex > this.#judged) this.#judge(nowMs);
   }
 
-  /** Checks the newest committed entry and each newly committed membership entry. Log Matching covers the rest. */
+  /**
+   * Checks that a quorum has stored the newest committed entry and each newly committed membership entry. The entries
+   * in between need no check, because of Log Matching.
+   */
   #judge(nowMs: number): void {
     const { lastIndex } = this.#history;
     const changes = this.#electorate.changesIn(this.#judged, lastIndex);
@@ -67,7 +72,8 @@ export class CommittedOnQuorum implements Law {
   }
 
   /**
-   * Returns a set of voters of which no majority has the entry at `index` on disk; null if the entry has its quorum.
+   * Checks that a quorum has the entry at `index` on disk, and returns null if so. Otherwise returns the set of voters
+   * that lacks a majority, and those of its voters that do have the entry.
    */
   #lackOf(index: LogIndex): Lack | null {
     const term = this.#history.termAt(index) ?? 0;

@@ -1,9 +1,9 @@
 /**
  * Log Matching: if two logs contain an entry with the same index and term, they are identical up to it (Raft §5.3).
  *
- * One global map checks this: (index, term) has one content and one predecessor wherever it is seen, on a disk, in a
- * message or at a start. By induction over the predecessors this proves Log Matching, in constant time for each entry.
- * It also detects a term with two leaders.
+ * The check keeps one map for the whole cluster. Wherever an entry index@term appears (in a disk write, in a message,
+ * or in the log of a starting node), it must have the same content and the same predecessor. By induction over the
+ * predecessors this proves Log Matching, in constant time for each entry. It also detects a term with two leaders.
  *
  *   n1 writes 2@1 "x" after 1@1
  *   n2 writes 2@1 "y" after 1@1             <- broken: two contents

@@ -1,16 +1,17 @@
 /**
- * The number of messages is limited, so that nodes neither loop nor flood each other. The cluster has one budget. Each
- * message costs 1, and these events add to it:
+ * Invariant: the nodes send a limited number of messages. This detects message loops and floods. The cluster has one
+ * token bucket, the budget. Each message costs 1, and these events refill the budget:
  *
- *   an entry that reaches a disk              entryPays: it was sent, answered, and perhaps repeated after a loss
- *   a term or a vote that reaches a disk      a round of votes
- *   a read barrier of a leader                a round of appends
- *   time                                      heartbeats of a leader and its rival, and candidates
+ *   event                              messages added
+ *   a node writes an entry             `entryPays`: an append, its reply, and retransmissions
+ *   a node writes its term or vote     one round of votes
+ *   a leader starts a read barrier     two rounds of appends (a read barrier confirms leadership for reads)
+ *   time passes                        the heartbeats of two leaders, and the vote requests of candidates
  *
- * The budget never exceeds what one time window adds, so a quiet hour does not allow a storm.
+ * The budget is capped at the amount that `windowMs` of time adds, so a long quiet period cannot hide a later flood.
  *
- *   3 nodes, heartbeat 50 ms, election timeout from 300 ms: 240 messages a second are allowed, and a leader sends 80
- *   n1 and n2 answer each other's answers 5 times a millisecond     <- broken within a window
+ *   3 nodes, heartbeat 50 ms, election timeout from 300 ms: 240 messages a second are allowed, and 80 are needed
+ *   n1 and n2 reply to each other's replies 5 times a millisecond     <- broken within `windowMs`
  */
 import { type Law, LawBroken, type Observation } from '../model/law.ts';
 import { PerNode } from '../model/per-node.ts';
@@ -18,14 +19,15 @@ import { PerNode } from '../model/per-node.ts';
 export interface MessageBudgetOptions {
   readonly heartbeatMs: number;
   readonly electionTimeoutMinMs: number;
-  /** The number of additional nodes that may join the founders later. @default 0 */
+  /** The number of nodes that may join the cluster in addition to its initial nodes. @default 0 */
   readonly others?: number;
-  /** The budget saves up at most the messages that this much time allows. @default 2_000 */
+  /** Caps the unused message budget at the number of messages allowed in this many milliseconds. @default 2_000 */
   readonly windowMs?: number;
   /**
-   * The number of messages that each persisted entry adds to the budget. Raise it if the network reorders messages and
-   * an append carries only one entry, because all appends after a gap are refused and sent again.
-   * @default 6: an append and its answer, and both repeated twice
+   * The number of messages that each persisted entry adds to the message budget. Raise it if the network reorders
+   * messages and each append carries only one entry: a follower then rejects all appends after a gap, and the leader
+   * must resend them.
+   * @default 6: an append and its reply, each sent three times
    */
   readonly entryPays?: number;
 }

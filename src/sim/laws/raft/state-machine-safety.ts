@@ -2,7 +2,8 @@
  * State Machine Safety: if a node has applied an entry at an index, no other node will ever apply a different one there
  * (Raft §5.4.3, figure 3).
  *
- * The first node that applies an index or reports it as committed determines its entry for all nodes.
+ * The first node that applies an index or reports it as committed determines the expected entry at that index. In the
+ * example, an entry is shown as index@term.
  *
  *   n1 applies 5@2 "x"
  *   n2 applies 5@3 "y"       <- broken
@@ -16,7 +17,7 @@ export class StateMachineSafety implements Law {
   readonly hears = ['applied'] as const;
   readonly #history: CommitHistory;
   readonly #hashes: PayloadHashes;
-  /** The hash of the entry that was applied first, by index - 1. */
+  /** For each log index, the hash of the first entry that any node applied there. Log index 1 is at position 0. */
   readonly #applied: (number | undefined)[] = [];
 
   constructor(history: CommitHistory, hashes: PayloadHashes) {

@@ -1,7 +1,7 @@
 /**
- * A read with bounded staleness is never older than the age that it reports. Its state contains every entry that any
- * node had applied that long ago, because such an entry may have been acknowledged. The age is checked in true
- * (simulator) time, with an allowance for slow clocks.
+ * Invariant: the data of a bounded-staleness read is never older than the age that the read reports. If the read
+ * reports `ageMs`, its state must include every entry that any node had applied `ageMs` ago, because a client may have
+ * seen that entry acknowledged. The check uses the simulator's exact time, with an allowance for slow node clocks.
  */
 import type { LogIndex } from '../../../raft/index.ts';
 import { lowerBoundOf } from '../../linearizability/replay/lower-bound.ts';

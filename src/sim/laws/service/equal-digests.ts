@@ -1,6 +1,7 @@
 /**
- * Equal logs produce equal states: after a given index the digest is the same on every node and after every restart
- * (Raft §2). This detects everything in the state machine that is not deterministic.
+ * Invariant: equal logs produce equal states (Raft §2). After a given log index, the digest (a hash of the state
+ * machine) is the same on every node and after every restart. This detects non-determinism in the state machine. In the
+ * example, an entry is shown as index@term.
  *
  *   n1 applies 7@2, digest 51ab…
  *   n2 applies 7@2, digest 90c1…      <- broken: a clock, an iteration order or a local limit has changed the result
@@ -17,7 +18,7 @@ interface Taken {
 export class EqualDigests implements Law {
   readonly name = 'equal digests';
   readonly hears = ['applied', 'restored'] as const;
-  /** The first digest that was reported for each log index, and the node that reported it. */
+  /** The first state digest (hash) that was reported for each log index, and the node that reported it. */
   readonly #taken = new Map<number, Taken>();
 
   observe(observation: Observation, nowMs: number): void {

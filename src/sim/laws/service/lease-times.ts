@@ -1,13 +1,15 @@
 /**
- * A lease ends in time: at most its time to live, one failover and one second after its last renewal. This is measured
- * from the committed log and the true times at which its entries were committed. Time with faults does not count, since
- * expiring a lease needs working disks and links too. Nor does time in which no leader could commit: between two
- * commits of different terms, or between two commits that are far apart. (While leases exist, a working leader commits
- * an entry with its time, a stamp, several times a second.)
+ * Invariant: a lease expires on time, at most its time to live plus one second after its last renewal. The check uses
+ * the committed log and the simulator's exact time of each commit. Two kinds of time do not count:
  *
- *   committed at      1,000          1,250     1,500 │ 2,300 │ 2,550        3,400
- *                     renewed, 1 s   stamp     stamp │ new   │ stamp        expired
- *                                                    └ 800 ─┘               2,400 − 800 − 1,000: 600 ms late
+ * - Time with faults, because expiring a lease needs working disks and links.
+ * - Time without a working leader: between two commits of different terms, or between two commits that are far apart.
+ *   While leases exist, a working leader commits an entry with its current time ("time" below) several times a second.
+ *
+ *   committed at (ms)   1,000              1,250   1,500 │ 2,300      │ 2,550   3,400
+ *   entry               renewal, TTL 1 s   time    time  │ new leader │ time    expiry
+ *
+ *   2,400 ms since the renewal − 800 ms without a leader − 1,000 ms TTL = 600 ms late: allowed
  */
 import type { LeaseOperation, Operation } from '../../../kv/contract/operation.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
@@ -22,18 +24,25 @@ export interface TimedEntry extends CommittedEntry {
 export interface LeaseTimes {
   /** The number of leases that ended because they were not renewed. */
   readonly ended: number;
-  /** The most that a lease expired after its time to live, not counting time in which no leader could commit. */
+  /**
+   * The longest delay between the end of a lease's time to live and its actual expiry. Time with faults or without a
+   * working leader does not count.
+   */
   readonly lateMsMax: number;
 }
 
 export const LATE_MS_MAX = 1_000;
 /**
- * The longest gap between two commits of a working leader while leases exist: the interval of its time stamps and
- * expiry checks, plus a sync and a round trip. A longer gap counts as time without a leader.
+ * A longer gap than this between two commits counts as time without a leader. While leases exist, a working leader
+ * commits its current time and checks for expired leases at a fixed interval. This value covers that interval, plus a
+ * disk sync and a round trip.
  */
 const QUIET_MS_MAX = 400;
 
-/** A lease's time to live, and when it was last granted or renewed: in true time (`atMs`) and `LedTime` (`ledMs`). */
+/**
+ * A lease's time to live and the time of its last grant or renewal. `atMs` is simulator time. `ledMs` is the same
+ * moment on a clock that runs only while the cluster has a working leader and no faults (`LedTime`).
+ */
 interface Renewed {
   readonly ttlMs: number;
   readonly atMs: number;
@@ -41,8 +50,8 @@ interface Renewed {
 }
 
 /**
- * Checks that every lease in the log expired on time. For an interval, `calmMs` returns how much of it was free of
- * faults, and `behindMs` returns how much time the leaders' clocks may have lost in it. @throws LawBroken
+ * Checks that every lease in the log expired on time. `calmMs` returns how much of an interval was free of faults.
+ * `behindMs` returns how much time a slow leader clock may have lost in an interval. @throws LawBroken
  */
 export function checkLeaseTimes(
   log: readonly TimedEntry[],

@@ -1,11 +1,11 @@
 /**
- * Liveness: what must happen once a majority is free of faults again. This law is broken when an expected event does
- * not occur in time. So the simulator reports when faults begin and end and which nodes are healthy (here called the
- * core), and calls `check` regularly.
+ * Invariant: the cluster recovers in time once a majority is free of faults. A violation is the absence of an event, so
+ * this check needs help from the simulator. The simulator reports when faults begin and end and which nodes are healthy
+ * (`core`), and it calls `check` regularly.
  *
- *   healed ────── leaderWithinMs ────▶ one leader that all running nodes of the core follow, and it stays
+ *   healed ────── leaderWithinMs ────▶ all running healthy nodes follow one leader, which then stays leader
  *          ────── progressWithinMs ──▶ a client's write is acknowledged
- *   loadStopped ─ convergeWithinMs ──▶ they have all applied the same index, with the same digest
+ *   loadStopped ─ convergeWithinMs ──▶ all running healthy nodes have the same applied index and state digest
  *
  *   n1 leads term 7 at 900 ms, n2 leads term 8 at 4,000 ms, without a fault in between      <- broken: not stable
  */
@@ -19,7 +19,10 @@ export interface LivenessOptions {
   readonly convergeWithinMs: number;
 }
 
-/** Returns the deadlines after healing: 4 election timeouts for a leader, 8 for a write and for convergence. */
+/**
+ * Returns the recovery deadlines: 4 election timeouts to elect a leader after the faults end, 8 to acknowledge a write,
+ * and 8 for the nodes to converge after the load stops.
+ */
 export function livenessOptions(electionTimeoutMaxMs: number): LivenessOptions {
   return {
     leaderWithinMs: 4 * electionTimeoutMaxMs,
@@ -30,7 +33,7 @@ export function livenessOptions(electionTimeoutMaxMs: number): LivenessOptions {
 
 interface Seen {
   running: boolean;
-  /** The node has started and does not know the leader yet. */
+  /** True from the node's start until the node is first seen to follow the stable leader. */
   joining: boolean;
   term: number;
   leader: MemberId | null;
@@ -43,7 +46,7 @@ const LEADER = 'a leader after healing';
 const STABLE = 'a stable leader';
 const PROGRESS = 'progress after healing';
 const CONVERGE = 'convergence';
-/** How long the last commit may take to reach all nodes: longer than a heartbeat plus a sync without faults. */
+/** The time allowed for the last commit to reach all nodes. It exceeds a heartbeat interval plus a normal disk sync. */
 const IN_FLIGHT_MS = 500;
 
 export class Liveness {
@@ -65,7 +68,8 @@ export class Liveness {
   /** The highest index that any node has applied, and when that index was first reached. */
   #top = { applied: 0, atMs: 0 };
   /**
-   * The leader and term that must not change until the next fault. Set when the deadline for an election has passed.
+   * The leader and its term, which must stay the same until the next fault. null until `leaderWithinMs` has passed
+   * since the faults ended.
    */
   #stable: { readonly term: number; readonly leader: MemberId } | null = null;
 
@@ -97,7 +101,9 @@ export class Liveness {
     this.#loadStoppedAtMs = nowMs;
   }
 
-  /** Tracks the state of a node, and checks that the leader stays the same after healing. @throws LawBroken */
+  /**
+   * Tracks the state of a node, and checks that the leader does not change while there are no faults. @throws LawBroken
+   */
   observe(observation: Observation, nowMs: number): void {
     const seen = this.#nodes.of(observation.node);
     switch (observation.type) {

@@ -1,15 +1,16 @@
 /**
- * Mutual exclusion for programs that use locks correctly. The law checks the answers that clients received: an answer
- * must be consistent with everything that any client had learnt before the request was sent.
+ * Invariant: a lock gives mutual exclusion to clients that use it correctly. The check looks at the answers that
+ * clients received. Each answer must be consistent with everything that any client knew before the request was sent. In
+ * the example, clients a and b increment a counter under the lock; 42 and 57 are their fencing tokens.
  *
- *   a   granted 42 ── reads 7 ── paused, its lease ends ────────────────────── writes 8 with token 42
- *   b                                    granted 57 ── reads 7 ── writes 8 with token 57
- *                                                                              └ refused, or b's write would be lost
+ *   a   gets lock, 42 ── reads 7 ── is paused, its lease expires ────────────────── writes 8 with token 42
+ *   b                                gets lock, 57 ── reads 7 ── writes 8 with 57   │
+ *                                                           must be rejected, or b's increment would be lost
  */
 import type { Revision } from '../../../kv/contract/operation.ts';
 import { LawBroken } from '../model/law.ts';
 
-/** What all clients of the lock together had learnt from their answers by a certain time. */
+/** The combined knowledge of all clients of the lock at one moment, based on the answers that they have received. */
 export interface Known {
   /** The highest fencing token that has been granted. */
   readonly token: Revision;
@@ -40,7 +41,7 @@ export class LockBook {
     return this.#known;
   }
 
-  /** The number of different tokens, and of writes that were refused because their token was stale. */
+  /** The number of distinct fencing tokens granted, and the number of writes rejected because of a stale token. */
   get figures(): { readonly grants: number; readonly refusals: number } {
     return { grants: this.#grants, refusals: this.#refusals };
   }
@@ -57,7 +58,10 @@ export class LockBook {
     this.#grants += 1;
   }
 
-  /** Records that a write or a verification with this token succeeded. Throws if a newer token was granted before. */
+  /**
+   * Checks a write or a lock verification that succeeded with the fencing token `token`. Throws if a newer token had
+   * been granted before the request was sent.
+   */
   held(token: Revision, before: Known): void {
     if (token < before.token) this.#broken(STALE, `${token} held although ${before.token} had been granted`);
   }
@@ -67,7 +71,8 @@ export class LockBook {
   }
 
   /**
-   * Records that a write without a valid token succeeded. Throws if the prefix was fenced before the write was sent.
+   * Checks a write that succeeded without a valid fencing token. Throws if the key prefix already required a token when
+   * the write was sent.
    */
   trespassed(what: string, before: Known): void {
     if (before.isFenced) this.#broken(WITHOUT, `${what} was done`);
@@ -87,7 +92,10 @@ export class LockBook {
     if (count > this.#begun) this.#broken(LOST, `${this.#begun} were begun, and ${count} are there`);
   }
 
-  /** Checks the final counter and that no lock tickets are left. Call this after all leases must have expired. */
+  /**
+   * Checks the final value of the lock-protected counter, and that no tickets (the keys of the lock's holder and
+   * waiters) are left. Call this after all leases must have expired.
+   */
   isOver(count: number, tickets: number): void {
     this.counted(count, this.#known);
     if (tickets > 0) this.#broken(FREE, `${tickets} tickets are left`);

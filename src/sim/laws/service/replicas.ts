@@ -1,12 +1,12 @@
 /**
- * Checks two properties of single replicas at the end of a run. The committed log is applied again on two fresh state
- * machines. One never frees history. The other has a stopped clock, so that only requests change its state; no session
- * or lease expires there, so its state is not compared with that of real nodes.
+ * Checks two invariants of the state machine at the end of a run, by replaying the committed log on fresh instances.
  *
- * - Different states have different digests. Otherwise a replica that missed a change would seem equal to the others.
- *   Broken if "compact to 5" leaves the digest unchanged, although it changes what can be read.
- * - History is kept: a node has every event from its floor on. Broken if the floor is 5 and only the events of
- *   revisions 6, 7 and 8 are in memory, because a watch from 5 also needs the event of 5.
+ * - Every change alters the digest (the hash of the state). Otherwise a replica that missed a change would seem equal
+ *   to the others. For example, "compact to 5" must alter the digest, because it changes what can be read. This replay
+ *   runs with a stopped clock, so that only requests change the state.
+ * - A node keeps every change event from its oldest readable revision on. If that revision is 5, the events of 6, 7
+ *   and 8 are not enough, because a watch from 5 also needs the event of 5. The expected number of events comes from
+ *   a second replay, which never frees old events.
  */
 import { createStateMachine } from '../../../kv/index.ts';
 import type { SessionLimits } from '../../../kv/index.ts';
@@ -24,11 +24,17 @@ export interface Replica {
 export interface ReplicaOptions {
   /** The session limits that the cluster ran with. @default the production limits */
   readonly sessionLimits?: SessionLimits;
-  /** The state machine, run with a stopped clock, on which the digests are checked. By default a new one. */
+  /**
+   * The state machine on which the log is replayed, with a stopped clock, to check that every change alters the digest.
+   * Defaults to a new state machine.
+   */
   readonly still?: StateMachine;
 }
 
-/** Checks that every change alters the digest and that each replica has kept its history. @throws LawBroken */
+/**
+ * Checks that every change alters the state machine's digest, and that each replica still has the change events of all
+ * readable revisions. @throws LawBroken
+ */
 export function checkReplicas(
   log: CommittedLog,
   replicas: readonly Replica[],
@@ -55,7 +61,10 @@ export function checkReplicas(
   }
 }
 
-/** Applies empty entries up to `index` - 1. The given log omits entries without requests, but indexes must be dense. */
+/**
+ * Applies empty entries up to `index` - 1. The state machine needs consecutive indexes, but the recorded log omits
+ * entries without requests.
+ */
 function fillGap(machine: StateMachine, index: number): void {
   while (machine.appliedIndex < index - 1) machine.apply(machine.appliedIndex + 1, STILL_MS, []);
 }
@@ -79,7 +88,10 @@ function applyTold(
   throw new LawBroken('different states have different digests', null, nowMs, sentence);
 }
 
-/** Tracks which replies the sessions store. Storing a new reply is a change of state and must change the digest. */
+/**
+ * Tracks which replies the client sessions store for deduplication. Storing a new reply changes the state machine, so
+ * it must also change the state digest.
+ */
 class KeptReplies {
   readonly #numbers = new Set<string>();
 
@@ -106,7 +118,8 @@ function numberOf({ session, sequence, operation }: Request, reply: Reply | unde
 }
 
 /**
- * Failures that reject the session or the sequence number, not the operation. A session does not store such replies.
+ * Error codes that reject a request's session or sequence number rather than its operation. A session does not store
+ * replies with these codes.
  */
 const NOT_KEPT: ReadonlySet<string> = new Set([
   'SESSION_EXPIRED',
@@ -116,7 +129,10 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
   'TOO_MANY_UNACKNOWLEDGED',
 ]);
 
-/** Counts the history events of a replay, to derive a lower bound for the events from any revision on. */
+/**
+ * Counts the change events while the log is replayed. The counts give the minimum number of events that a node must
+ * keep from any given revision on.
+ */
 class EventCounts {
   /** For each revision, an upper bound for the total number of events in all earlier revisions. */
   readonly #below = new Map<Revision, number>();
@@ -124,8 +140,9 @@ class EventCounts {
   #total = 0;
 
   /**
-   * Records the event count after an entry was applied. The count before the entry's first revision is exact. For its
-   * later revisions only a bound is known, from the fact that each revision has at least one event.
+   * Updates the counts after a log entry was applied. One entry may create several revisions. The number of events
+   * before the first of these revisions is exact. For the others only an upper bound is known, which follows from each
+   * revision having at least one event.
    */
   after({ revision, history }: StateMachine): void {
     this.#below.set(this.#revision + 1, this.#total);

@@ -1,9 +1,9 @@
 /**
- * Losing a minority does not stop the cluster: while a majority is healthy and connected, each of its nodes serves.
- * This law is broken when an answer does not come in time. So the simulator reports which nodes are healthy, sends a
- * write and a linearizable read to each node that `due` returns, and reports which nodes have answered both.
+ * Invariant: while a majority of the nodes is healthy and connected, each of these nodes serves clients. The simulator
+ * reports which nodes are healthy. It sends a probe (a write and a linearizable read) to each node that `due` returns,
+ * and calls `served` when the node has answered both. A late answer violates the invariant.
  *
- *   healthy ── half of the time: a leader is elected ──▶ due ── the other half: clients notice it ──▶ served, healthy …
+ *   healthy ── half of `withinMs`, for an election ──▶ probe is due ── the other half ──▶ probe must be answered
  *
  *   n3 is isolated, n1 and n2 are connected, and no leader is elected without n3        <- broken
  *   there are no faults, n1 leads, and n2 still forwards to the old leader              <- broken, by n2
@@ -15,7 +15,10 @@ const EVERY_NODE = 'every node serves after healing';
 
 export class Service {
   readonly #withinMs: number;
-  /** For each node of the healthy majority, when it last answered a probe or when that majority formed. */
+  /**
+   * For each node of the healthy majority, the start of its deadline: the time at which it last answered a probe
+   * request, or at which the majority formed.
+   */
   readonly #wellSinceMs = new Map<string, number>();
 
   /** The nodes that have not yet answered the final probe at the end of the run. */
@@ -26,8 +29,8 @@ export class Service {
   }
 
   /**
-   * Reports the healthy majority; an empty list means that there is none. The deadlines of all listed nodes restart,
-   * because the change may have removed the leader.
+   * Sets the nodes of the current healthy majority; an empty list means that there is none. Restarts the deadlines of
+   * all listed nodes, because the new majority may first have to elect a leader.
    */
   well(nodes: readonly string[], nowMs: number): void {
     this.#wellSinceMs.clear();

@@ -1,8 +1,9 @@
 /**
- * A watch reports exactly what was committed. The committed log is executed again, and the expected events are derived
- * by comparing the state at each revision with the state before. None of the code that serves watches is used for this.
+ * Invariant: a watch reports exactly the committed changes. The check replays the committed log and derives the
+ * expected events by comparing the state at each revision with the previous state. It uses none of the code that serves
+ * watches. In the example, numbers are revisions, and "through 3" is a progress notification.
  *
- *   committed   2: a=1   3: b=1   4: a deleted     from 2 on, the range a
+ *   committed   2: a=1   3: b=1   4: a deleted     (the watch covers key a, from revision 2)
  *   reported    2: put a │ through 3 │ 4: delete a
  *   reported    2: put a │ through 4                          <- broken: 4 was not reported yet
  *   reported    2: put a │ 2: put a                           <- broken: 2 is repeated
@@ -17,7 +18,7 @@ import type { WatchEvent } from '../../../wire/messages/watch-events.ts';
 import type { TimedEntry } from './lease-times.ts';
 import { LawBroken } from '../model/law.ts';
 
-/** One notification that a watch has received. `events` is the text that `wordsOf` returns for the batch. */
+/** One notification that a watch has received. In a batch, `events` is the events as text (see `wordsOf`). */
 export type WatchSight =
   /** The watch begins at this revision. */
   | { readonly type: 'from'; readonly revision: Revision }
@@ -33,7 +34,7 @@ export interface WatchStory {
   readonly sights: readonly WatchSight[];
 }
 
-/** The changes of a revision, independent of any watch. */
+/** All changes that one revision made, before any watch's key range or filter is applied. */
 export interface Made {
   readonly revision: Revision;
   readonly atMs: number;
@@ -45,7 +46,8 @@ const EVERYTHING: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) 
 const PAGE = { pageRecordsMax: 1_000_000, pageBytesMax: Number.MAX_SAFE_INTEGER };
 
 /**
- * Checks that each watch got exactly the committed changes, at least those up to the time `dueMs`. @throws LawBroken
+ * Checks that each watch received exactly the committed changes. Changes committed after the time `dueMs` may still be
+ * missing. @throws LawBroken
  */
 export function checkWatches(
   log: readonly TimedEntry[],
@@ -134,8 +136,9 @@ export function revisionsOf(log: readonly TimedEntry[], sessionLimits: SessionLi
 }
 
 /**
- * Returns the state at a revision that cannot be read, because the entry that created it has also compacted it. This is
- * the only place where the check relies on the state machine's own list of changes.
+ * Returns the state at `revision` by applying that revision's changes to `before`. It is needed when one log entry both
+ * creates and compacts a revision, which then cannot be read. Only here does the check trust the state machine's own
+ * list of changes.
  */
 function changedState(
   { changes }: StateMachine,
