@@ -1,5 +1,6 @@
 /**
- * Describes each turn of a node in one line: causes, an arrow, effects.
+ * Prints a human-readable trace of a simulation. Each line describes one event-loop iteration of a node, in the form
+ * "inputs -> effects". In the trace, #n is a disk write, and a log position is shown as index@term.
  *
  *   [    310.0] n1 > asks n2, n3 whether they would vote for it in term 1
  *   [    312.4] n2 > hears that n1 asks it for a vote in term 1: its log (0@0) is at least as up to date as its own
@@ -14,14 +15,14 @@ import { PerNode } from '../laws/model/per-node.ts';
 import { ShadowLogs } from '../laws/model/shadow-logs.ts';
 import { applies, at, hears, isBeat, sends, votes, writes } from './sentences.ts';
 
-/** Matches the leading zeros of an incarnation, so that the trace shows `n3#2` for the node's second directory. */
+/** Matches the zero padding in a member id (name#directory id), so that the trace can shorten the id to `n3#2`. */
 const LEADING_ZEROS = /#0{8,}/gu;
 
 /** What a node has received and done since the narrator last printed a line for it. */
 interface Turn {
   readonly causes: string[];
   readonly effects: string[];
-  /** The sentence about the last sent message. If an equal message goes to another node, that node is added to `to`. */
+  /** The unfinished sentence about the last message sent. Receivers of identical messages are collected in `to`. */
   said: { readonly before: string; readonly after: string; readonly to: string[] } | null;
   applied: { readonly from: LogIndex; to: LogIndex } | null;
   beats: number;
@@ -53,7 +54,7 @@ export class Narrator {
     this.#line(nowMs, `== ${what}`);
   }
 
-  /** Records that a message has arrived. Call it before the turn that handles the message; callers may omit it. */
+  /** Adds a received message to the trace. Call it before the node handles the message. Calling it is optional. */
   heard(message: Message, nowMs: number): void {
     const turn = this.#turns.of(message.to);
     if (isBeat(message)) turn.beats += 1;
@@ -107,13 +108,16 @@ export class Narrator {
     this.#shadows.observe(observation);
   }
 
-  /** Prints what is still buffered. Call this after the last observation. */
+  /** Prints all buffered output. Call this after the last event of the run. */
   end(nowMs: number): void {
     for (const [node, turn] of this.#turns.all()) this.#tell(node, turn, nowMs);
     this.#tellBeats();
   }
 
-  /** Adds a cause to the node's line. Earlier effects are printed first, so that they do not seem to follow from it. */
+  /**
+   * Adds an input, such as a received message, to the node's pending trace line. If that line already has effects, it
+   * is printed first, so that those effects do not appear to result from this input.
+   */
   #cause(node: MemberId, cause: string, nowMs: number): void {
     const turn = this.#turns.of(node);
     if (turn.effects.length > 0 || turn.said !== null || turn.applied !== null) this.#tell(node, turn, nowMs);

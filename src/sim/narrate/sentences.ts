@@ -2,7 +2,8 @@ import type { Entry, LogIndex, MemberId, Message, Position, Write } from '../../
 import type { NodeShadow } from '../laws/model/shadow-logs.ts';
 
 /**
- * Describes a sent message as the words before and after its receiver, so that a sentence can list several receivers.
+ * Describes a sent message as the words before and after the receiver's name. The caller can then list several
+ * receivers in one sentence, such as "asks" + "n2, n3" + "for a vote in term 1".
  */
 export function sends(message: Message): { readonly before: string; readonly after: string } {
   const { term } = message;
@@ -41,7 +42,7 @@ export function sends(message: Message): { readonly before: string; readonly aft
   }
 }
 
-/** Describes a received message and what the node concludes from it. */
+/** Describes a received message for the trace, and how it compares with the receiver's term, vote and log (`own`). */
 export function hears(message: Message, own: NodeShadow): string {
   const { before, after } = sends(message);
   return `hears that ${message.from} ${before} it ${after}${thinks(message, own)}`;
