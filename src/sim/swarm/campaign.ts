@@ -1,4 +1,4 @@
-/** Runs many seeds one after another and adds up the results. */
+/** Runs the simulation for a seed, and adds up the results of many such runs. */
 import { breachOf } from './minimise.ts';
 import { drawPlan } from './plan/draw-plan.ts';
 import type { PlanOptions } from './plan/draw-plan.ts';
@@ -9,7 +9,7 @@ import type { RunResult } from './run-result.ts';
 export type Verdict =
   | { readonly type: 'held'; readonly result: RunResult }
   | { readonly type: 'broken'; readonly plan: Plan; readonly breach: string; readonly error: unknown }
-  /** Two runs of one seed differed, so no result of this seed can be reproduced. */
+  /** Two runs of the same seed gave different traces: the simulation is not deterministic. */
   | { readonly type: 'not repeatable'; readonly seed: number; readonly hashes: readonly string[] };
 
 export interface CampaignOptions {
@@ -34,7 +34,7 @@ export async function runSeed(
   }
 }
 
-/** The sums over all runs. */
+/** Adds up the statistics of many simulation runs. */
 export class Tally {
   runs = 0;
   simulatedMs = 0;

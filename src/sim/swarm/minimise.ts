@@ -1,32 +1,33 @@
 /**
- * Finds the shortest schedule of faults that still breaks the same law (delta debugging, Zeller and Hildebrandt 2002).
- * Each kind of fault has its own random stream, so removing one changes the rest of the history as little as possible.
+ * Reduces the faults of a failing run to a minimal set that still violates the same invariant (delta debugging, Zeller
+ * and Hildebrandt 2002). The simulator uses independent random streams, so removing a fault changes the rest of the run
+ * as little as possible.
  */
 import { LawBroken } from '../laws/model/law.ts';
 import type { Plan } from './plan/plan.ts';
 import { runPlan } from './simulation.ts';
 
-/** Returns the name of the broken law, or the first line of another error. */
+/** Identifies a failure: returns the name of the violated invariant, or the first line of any other error's message. */
 export function breachOf(error: unknown): string {
   if (error instanceof LawBroken) return error.law;
   const message = error instanceof Error ? error.message : String(error);
   return message.split('\n', 1)[0] ?? message;
 }
 
-/** Returns the plan with only these faults, selected by their position. */
+/** Returns a copy of the plan that keeps only the faults whose indexes are listed in `places`. */
 export function withFaults(plan: Plan, places: readonly number[]): Plan {
   return { ...plan, faults: plan.faults.filter((_, place) => places.includes(place)) };
 }
 
 export interface Minimal {
-  /** The faults that are needed to break the law, as indexes into the plan's list of faults. */
+  /** The faults that are needed to reproduce the failure, as indexes into `plan.faults`. */
   readonly places: readonly number[];
   readonly runs: number;
 }
 
 /**
- * Returns the smallest set of the plan's faults, found within `runsMax` runs, with which a run still fails with
- * `breach` (a result of `breachOf`). `run` must reject when a law is broken.
+ * Searches for the smallest subset of the plan's faults that still reproduces the failure `breach` (as returned by
+ * `breachOf`). Uses at most `runsMax` runs. `run` must reject when an invariant is violated.
  */
 export async function minimise(
   plan: Plan,

@@ -1,4 +1,4 @@
-/** Creates the clients of a plan. */
+/** Creates the simulated clients that a run's configuration (`Plan`) asks for. */
 import type { RandomSource } from '../kernel/random.ts';
 import type { LockBook } from '../laws/service/locks.ts';
 import { hireCrew } from '../workload/all-clients.ts';
@@ -16,7 +16,7 @@ export interface Employer extends ClientWorld {
   readonly random: RandomSource;
 }
 
-/** Creates all simulated clients of a plan. `endpoints` has the client address of every node. */
+/** Creates all simulated clients of a run. `endpoints` lists the client address of every node. */
 export function crewOf(
   plan: Plan,
   { kernel, network, random }: Employer,

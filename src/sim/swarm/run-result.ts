@@ -1,10 +1,10 @@
-/** The result of a run in which no law was broken. */
+/** The statistics of a simulation run that violated no invariant. */
 import type { LeaseTimes } from '../laws/service/lease-times.ts';
 import type { History } from '../linearizability/index.ts';
 
 export interface RunResult {
   readonly seed: number;
-  /** A hash of the run's network traffic. Two runs of one plan have the same hash. */
+  /** A hash of the run's network traffic. Two runs with the same seed and options have the same hash. */
   readonly hash: string;
   readonly simulatedMs: number;
   readonly events: number;

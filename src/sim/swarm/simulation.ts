@@ -1,6 +1,6 @@
 /**
- * Runs a plan: the cluster is founded, clients send requests, faults begin and end, and in between everything must
- * recover. A broken law ends the run with an error.
+ * Runs one simulation. The cluster forms, and clients send requests. Phases with faults alternate with fault-free
+ * phases, in which the cluster must recover. An invariant violation ends the run with an error.
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { QuorateError } from '../../wire/errors.ts';
@@ -45,7 +45,10 @@ export interface RunOptions {
   readonly note?: (line: string) => void;
 }
 
-/** Runs one simulation. Rejects with LawBroken, or with an error that a node or the SDK has thrown. */
+/**
+ * Runs one simulation. Rejects with `LawBroken` if an invariant is violated, or with any error that a node or the SDK
+ * throws.
+ */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const simulation = new Simulation(plan, options);
   return await watchRejections(simulation.kernel, () => simulation.run());
@@ -135,8 +138,8 @@ class Simulation {
     });
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
     this.#crew = crewOf(plan, this, endpoints, this.#locks, this.#recording);
-    // In a plan with spare nodes the majority keeps changing. So all nodes count as unhealthy during such a run, and
-    // are probed only at its end.
+    // Only healthy nodes must answer probe requests in time. In a run with membership changes (`plan.spares > 0`), the
+    // majority keeps changing, so all nodes count as unhealthy and are probed only at the end of the run.
     const isAiling = (node: SimulatedNode): boolean =>
       plan.spares > 0 ||
       !this.#damaged.areFounded ||

@@ -4,7 +4,7 @@ import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
 import type { Observation } from '../../laws/model/law.ts';
 import type { Committed } from './judge-run.ts';
 
-/** Keeps all entries that were ever committed, even if no log has them any more. */
+/** Keeps every entry that was ever committed, even after the nodes have compacted it out of their logs. */
 export class Archive {
   readonly #committed: Committed[] = [];
   #membership: Membership | null = null;
@@ -23,19 +23,23 @@ export class Archive {
   }
 
   /**
-   * Whether a membership change is uncommitted or joint. A quorum may then need both old and new voters, so losing one
-   * more data directory could stop the cluster for good, as with any Raft.
+   * Whether a membership change is in progress: its entry is uncommitted, or the membership is joint. The simulator
+   * damages no data meanwhile. A quorum may need both old and new voters, so losing a data directory could stop the
+   * cluster permanently, as with any Raft implementation.
    */
   get isChanging(): boolean {
     return this.#changeAt > this.#committed.length || (this.#membership?.outgoing ?? []).length > 0;
   }
 
-  /** The voters with which the cluster was founded; null until the first founder has opened its log. */
+  /** The initial voters of the cluster; null until one of them has opened its log. */
   get founders(): readonly MemberId[] | null {
     return this.#founders;
   }
 
-  /** Stores an entry when the first node applies it. Later calls are ignored; the laws check that all nodes agree. */
+  /**
+   * Stores an entry when the first node applies it, and ignores later calls for the same index. Other checks verify
+   * that all nodes apply the same entries.
+   */
   keep(entry: Entry, now: number): void {
     if (entry.index !== this.#committed.length + 1) return;
     this.#committed.push({ entry, atMs: now });
@@ -43,8 +47,9 @@ export class Archive {
   }
 
   /**
-   * Notes membership entries and founders, and returns the observation. A `started` observation gets the compacted
-   * entries added to its log. The archive has them all, because a node applied them before it made a snapshot.
+   * Records the membership information in a node event, and returns the event. For a `started` event, prepends the
+   * entries that the node has compacted, so that the checks see the whole log. The archive has these entries, because
+   * they were applied before they were compacted.
    */
   completed(observation: Observation): Observation {
     if (observation.type === 'persist') {

@@ -1,4 +1,4 @@
-/** The checks at the end of a run: what clients saw, the log, and the state of every node. */
+/** The checks at the end of a run. They examine the clients' answers, the committed log, and every node's state. */
 import type { Entry } from '../../../raft/contract/entry.ts';
 import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { LawBroken } from '../../laws/model/law.ts';

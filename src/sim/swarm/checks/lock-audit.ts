@@ -15,7 +15,10 @@ const ALL_TICKETS: ScanQuery = {
   countOnly: false,
 };
 
-/** Checks the protected counter and that no lock ticket is left. Call this after all leases ended. @throws LawBroken */
+/**
+ * Checks on every node that the lock-protected counter is correct, and that no key of a lock holder or waiter is left.
+ * Call this after all leases have expired. @throws LawBroken
+ */
 export function locksAreFree(nodes: readonly SimulatedNode[], book: LockBook): void {
   for (const { running } of nodes) {
     const machine = running?.core?.machine;

@@ -1,4 +1,4 @@
-/** Determines the current members, and when a change must be complete. */
+/** Determines the cluster's current members, and checks that membership changes complete in time. */
 import type { Membership } from '../../../raft/contract/membership.ts';
 import { membersOf } from '../../../raft/members/quorum.ts';
 import { nameOf } from '../../../wire/names/member-id.ts';
@@ -7,14 +7,15 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { Plan } from '../plan/plan.ts';
 
 /**
- * The time allowed for a node to join as a voter. The node asks to join every second, can replace its former member
- * once that has been away for five seconds, and after catching up is checked twice, half a second apart.
+ * The time allowed for a node to join as a voter. It covers three delays. The node asks to join once a second. A node
+ * with a new data directory can replace its old member id only after that id has been absent for five seconds. After
+ * the node has caught up, the leader checks it twice, half a second apart.
  */
 const STEPS_MS = 10_000;
 
 /**
- * Returns for how many milliseconds a membership change may continue after the faults have ended. This includes two
- * elections, because the change may remove the first leader.
+ * Returns how many milliseconds a membership change may still take after the faults have ended. The result allows for
+ * two elections, because the change may remove the leader that was elected first.
  */
 export function changesLastMs(
   { spares, timing }: Pick<Plan, 'spares' | 'timing'>,
@@ -23,7 +24,7 @@ export function changesLastMs(
   return spares === 0 && !areDamaged ? 0 : STEPS_MS + 8 * timing.electionTimeoutMaxMs;
 }
 
-/** Returns the nodes that are members of `committed`, the last committed membership; the founders if it is null. */
+/** Returns the nodes that belong to the membership `committed`, or the cluster's initial nodes if it is null. */
 export function presentIn(
   committed: Membership | null,
   nodes: readonly SimulatedNode[],

@@ -1,4 +1,7 @@
-/** Finds the healthy majority, if there is one, and checks whether each of its nodes serves (laws/service/service.ts). */
+/**
+ * Finds the healthy majority of nodes, if there is one, and sends probe requests to check that each of its nodes
+ * answers clients (laws/service/service.ts).
+ */
 import type { RandomSource } from '../../kernel/random.ts';
 import type { LivenessOptions } from '../../laws/service/liveness.ts';
 import { Service } from '../../laws/service/service.ts';
@@ -11,7 +14,7 @@ import type { ClientWorld } from '../../workload/recording/simulated-client.ts';
 export interface AuditedCluster extends ClientWorld {
   readonly random: RandomSource;
   readonly nodes: readonly SimulatedNode[];
-  /** The address of every node as `host:port`, in order. */
+  /** The client address of each node as `host:port`, in the order of `nodes`. */
   readonly endpoints: readonly string[];
   /** Whether a fault affects the node or the whole network. Blocked links do not count; they are checked separately. */
   isAiling(this: void, node: SimulatedNode): boolean;
@@ -22,11 +25,14 @@ export class ServiceAudit {
   readonly #service: Service;
   readonly #withinMs: number;
   readonly #probers: ReadonlyMap<SimulatedNode, Prober>;
-  /** The processes of the current healthy majority. Processes are compared so that a restart resets the deadlines. */
+  /**
+   * The processes of the current healthy majority. Storing processes rather than nodes makes a restart count as a new
+   * majority, which resets the deadlines for answering probe requests.
+   */
   #well: readonly SimulatedNode['running'][] = [];
   #isOver = false;
 
-  /** Each healthy node must answer a probe within `progressWithinMs`, the deadline of the liveness law. */
+  /** Each healthy node must answer a probe request (a write and a read) within `progressWithinMs`. */
   constructor(cluster: AuditedCluster, recording: Recording, { progressWithinMs }: LivenessOptions) {
     this.#cluster = cluster;
     this.#withinMs = progressWithinMs;
@@ -85,8 +91,9 @@ export class ServiceAudit {
 }
 
 /**
- * Returns the healthy nodes of a connected group that has a majority of healthy nodes. All nodes of the group must be
- * connected to each other and to no others. Partly connected groups are covered in test/property/sim.
+ * Returns a majority of healthy nodes that can all reach each other, or an empty list if there is none. The nodes must
+ * be in a clean partition: no running node may be connected to only a part of it, or in only one direction. Such
+ * partial connectivity is tested in test/property/sim instead.
  */
 function healthyMajority(
   nodes: readonly SimulatedNode[],

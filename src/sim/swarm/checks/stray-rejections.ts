@@ -1,6 +1,6 @@
 /**
- * Calls `run` and turns any unhandled promise rejection, which would end a real Node.js process, into a broken law. The
- * handler is global, so only one simulation can run at a time in a process.
+ * Calls `run`, and fails the simulation on any unhandled promise rejection, which would crash a real Node.js process.
+ * The rejection handler is global, so a process can run only one simulation at a time.
  */
 import type { Kernel } from '../../kernel/kernel.ts';
 import { LawBroken } from '../../laws/model/law.ts';

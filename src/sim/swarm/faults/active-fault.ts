@@ -7,7 +7,7 @@ export interface Active {
   /** The node that the fault affects, selected when the fault began; null if the fault has no single target. */
   readonly node: SimulatedNode | null;
   readonly sinceMs: number;
-  /** Whether the links that this fault blocks are blocked at the moment. A flapping link toggles this. */
+  /** Whether this fault is blocking its network links right now. A 'flap' fault toggles this value. */
   down: boolean;
   /** Functions that remove the fault's event handlers and timers. They are called when the fault ends. */
   readonly watches: (() => void)[];

@@ -4,7 +4,10 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { LawBroken } from '../../laws/model/law.ts';
 import type { Observation } from '../../laws/model/law.ts';
 
-/** Errors with which a node refuses to open its data directory. They are acceptable only if that data was damaged. */
+/**
+ * The error codes with which a node refuses to open its data directory. They fail the run unless the simulator has
+ * damaged that directory.
+ */
 const REFUSALS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
 
 export class DamagedNodes {
@@ -15,13 +18,13 @@ export class DamagedNodes {
   /** The damaged nodes, each with the member id that it had when it was damaged. */
   readonly #damaged = new Map<SimulatedNode, MemberId>();
   /**
-   * The nodes that have opened their log as part of the cluster. No data is damaged until all founders have: before
-   * that, wiping a directory could legitimately lead to founding the cluster again.
+   * The nodes that have opened their log as cluster members. The simulator damages no data until all initial nodes are
+   * in this set. Wiping a directory earlier could legitimately cause the cluster to be founded a second time.
    */
   readonly #founded = new Set<SimulatedNode>();
   /**
-   * The node whose directory was rolled back to an older copy and that has not noticed yet; null if there is none. Its
-   * peers must detect the rollback, so no node is damaged meanwhile.
+   * The node whose directory was rolled back to an older copy, until the rollback is detected; otherwise null. No other
+   * data is damaged meanwhile, because the peers need their stored data to detect the rollback.
    */
   #older: { readonly node: SimulatedNode; readonly member: MemberId } | null = null;
 
@@ -32,7 +35,7 @@ export class DamagedNodes {
     this.#voters = voters;
   }
 
-  /** True once all founders have joined the cluster. Until then no node is expected to serve clients. */
+  /** True once all initial nodes have joined the cluster. Until then no node is expected to serve clients. */
   get areFounded(): boolean {
     return this.#founded.size >= this.#voters().length;
   }
@@ -55,8 +58,9 @@ export class DamagedNodes {
   }
 
   /**
-   * Forgets the damaged nodes that have recovered, that is, are voters under a new incarnation. A node on an older copy
-   * of its directory has not recovered, even if the incarnation of that copy is a voter.
+   * Removes the nodes that have recovered from `#damaged`. A node has recovered when it is a voter under a new member
+   * id, which it gets with a new data directory. A node that runs on an older copy of its directory has not recovered,
+   * even if that copy's member id is a voter.
    */
   #letGo(): void {
     for (const [node, before] of this.#damaged) {
@@ -76,15 +80,18 @@ export class DamagedNodes {
   }
 
   /**
-   * Whether the observation comes from a node on an older copy of its directory. The laws skip such observations until
-   * that node has a new directory, because its peers must ignore it meanwhile.
+   * Whether the invariant checks must skip this event, because it comes from a node that runs on an older copy of its
+   * directory. Such a node has lost durable data by design, and its peers must ignore it until it has a new directory.
    */
   countsForNothing({ type, node }: Observation): boolean {
     if (this.#older?.member !== node || type === 'ended') return false;
     return true;
   }
 
-  /** Records that a node has opened a directory as `member`. A new member id ends that node's rollback. */
+  /**
+   * Records that a node has opened a data directory with the member id `member`. If the node was running on an older
+   * copy of its directory, a new member id shows that it has discarded that copy.
+   */
   opened(member: MemberId): void {
     if (this.#older !== null && this.#older.node.member === member && this.#older.member !== member)
       this.#older = null;
@@ -97,8 +104,8 @@ export class DamagedNodes {
   }
 
   /**
-   * Returns whether the damage explains that a process ended with this error. If the node cannot recover by itself, its
-   * directory is emptied, as the hint recommends.
+   * Returns whether a node's exit with this error code is expected, because the simulator damaged the node's data. If
+   * so, also empties the node's data directory, as the error's hint tells an operator to do.
    */
   excuses(node: SimulatedNode, code: string): boolean {
     if (!this.#damaged.has(node) || !REFUSALS.has(code)) return false;

@@ -1,7 +1,8 @@
 /**
- * Copies of data directories, like those in a backup of a machine. A node cannot tell from a restored copy that it was
- * rolled back. Only its peers can, by remembering a higher count of its disk writes than the copy has
- * (server/cluster/write-counts.ts). So a copy is restored only after every peer has stored such a higher count.
+ * Saves copies of data directories, as a machine backup would, so that a fault can restore them later. A node cannot
+ * detect such a rollback by itself. Its peers detect it, because they remember a higher count of the node's disk writes
+ * than the copy contains (server/cluster/write-counts.ts). So a copy is restored only after every peer has stored such
+ * a higher count.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';
@@ -23,7 +24,10 @@ export class DirectoryCopies {
     for (const node of this.#nodes) this.#copies.set(node, node.disk.snapshot());
   }
 
-  /** Returns the saved copy of the node's directory; null if there is none or a peer could not detect the rollback. */
+  /**
+   * Returns the saved copy of the node's directory. Returns null if there is no copy, or if some peer would be unable
+   * to detect a rollback to the copy.
+   */
   of(node: SimulatedNode): DiskImage | null {
     const copy = this.#copies.get(node);
     if (copy === undefined || !hasIdentity(copy)) return null;
@@ -35,14 +39,14 @@ export class DirectoryCopies {
   }
 }
 
-/** Returns the count of disk writes that the image's state record stores; null if that record is missing or damaged. */
+/** Returns the node's count of disk writes as stored in the disk image; null if that record is missing or damaged. */
 function writesOf({ records }: DiskImage): number | null {
   const last = records.at(records.size - 1);
   const state = last === undefined ? null : stateOf(last);
   return state?.kind === 'sound' ? state.state.writes : null;
 }
 
-/** A directory whose identity file is damaged or missing belongs to no member, so it is not an older copy of one. */
+/** Whether the disk image has a readable identity file. Without that file, the image belongs to no member. */
 function hasIdentity(image: DiskImage): boolean {
   try {
     memberIn(image);

@@ -15,15 +15,15 @@ export interface FaultTargets {
   readonly climate: Climate;
   note(this: void, line: () => string): void;
   /**
-   * Returns whether this node's data may be damaged now; never true for a majority. If true, the node is recorded as
-   * damaged, and its refusal to open its directory is no longer an error.
+   * Asks for permission to damage this node's data. Permission is refused if, for example, no majority would stay
+   * intact. If it is granted, the node is recorded as damaged, and may then refuse to open its directory.
    */
   mayDestroy(this: void, node: SimulatedNode): boolean;
   /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
   putBack(this: void, node: SimulatedNode, member: MemberId): void;
   /** Starts the node unless it is running. */
   revive(this: void, node: SimulatedNode): void;
-  /** Sets the interval at which the crowds of clients send their requests; null stops them. */
+  /** Makes the overload clients send a burst of requests every `everyMs`; null stops the bursts. */
   flood(this: void, everyMs: number | null): void;
   /** Called whenever a fault has begun or ended. */
   changed(this: void): void;

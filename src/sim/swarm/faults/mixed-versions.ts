@@ -1,6 +1,7 @@
 /**
- * Nodes of two versions in one cluster (docs/storage.md#feature-levels). Checks that the feature level rises only when
- * all members support it, and replaces old versions that the cluster refuses, as an operator does.
+ * Supports runs with two software versions in one cluster. Checks that the feature level (the set of formats that the
+ * cluster uses; docs/storage.md#feature-levels) rises only when all members support the new level. Also upgrades nodes
+ * that are too old for the cluster, as an operator would.
  */
 import type { Entry } from '../../../raft/contract/entry.ts';
 import type { Term } from '../../../raft/contract/types.ts';
@@ -9,20 +10,23 @@ import { LawBroken } from '../../laws/model/law.ts';
 import type { Observation } from '../../laws/model/law.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
-/** The errors with which a node exits if its software version does not support the cluster's feature level. */
+/** The error codes with which a node exits if its software is too old for the formats that the cluster uses. */
 const TOO_OLD: ReadonlySet<string> = new Set(['FORMAT_UNSUPPORTED', 'PROTOCOL_MISMATCH']);
 /**
- * A member counts as supporting a feature level for this long after it was downgraded, because a leader with a slow
- * clock may notice the downgrade late.
+ * A downgraded member still counts as supporting its former feature level (format version) for this long, because a
+ * leader with a slow clock may notice the downgrade late.
  */
 const UNNOTICED_MS = 20_000;
 
 export class MixedVersions {
   readonly #nodes: readonly SimulatedNode[];
   readonly #members: () => readonly SimulatedNode[];
-  /** The feature level of the last committed membership. */
+  /** The cluster's feature level (format version), as stored in the last committed membership. */
   #level = FIRST_LEVEL;
-  /** For each term whose leader has appended a higher feature level: that level, and the members that lacked it. */
+  /**
+   * For each term whose leader proposed a higher feature level (format version): the proposed level, and the members
+   * that did not support it at that time.
+   */
   readonly #raised = new Map<Term, { readonly level: number; readonly without: readonly SimulatedNode[] }>();
 
   constructor(nodes: readonly SimulatedNode[], members: () => readonly SimulatedNode[]) {
@@ -30,7 +34,10 @@ export class MixedVersions {
     this.#members = members;
   }
 
-  /** Checks that a higher feature level is committed only if all members supported it. @throws LawBroken */
+  /**
+   * Checks that the cluster commits a higher feature level (format version) only if all members supported that level.
+   * @throws LawBroken
+   */
   observe(observation: Observation, nowMs: number): void {
     if (observation.type === 'persist') this.#persisted(observation.write.append, nowMs);
     if (observation.type === 'applied') this.#applied(observation.entry, nowMs);

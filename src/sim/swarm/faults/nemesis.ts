@@ -1,4 +1,4 @@
-/** Applies the faults of a plan, and ends them all when a fault-free phase begins. Counts those that had an effect. */
+/** The fault injector. Starts and ends the scheduled faults of a run, and counts the faults that took effect. */
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { SOUND_DISK } from '../../disk/index.ts';
 import type { Damage } from '../../disk/index.ts';
@@ -17,7 +17,10 @@ import * as effects from '../plan/harm-effects.ts';
 import { setWeather } from './set-weather.ts';
 import type { FaultTargets } from './fault-targets.ts';
 
-/** The longest time until a stopping node runs again: 3 s for its clients to disconnect, then 0.5 s to the restart. */
+/**
+ * The longest time from the start of a graceful stop until the node runs again. It covers 3 s for the clients to
+ * disconnect and 0.5 s until the restart.
+ */
 const STOP_MS_MAX = 4_000;
 const LOOK_EVERY_MS = 50;
 
@@ -26,9 +29,7 @@ export class Nemesis {
   readonly #copies: DirectoryCopies;
   readonly #active = new Set<Active>();
   readonly #counts = new Map<HarmKind, number>();
-  /**
-   * Until this time, ended faults may still have effects, such as slow syncs and delayed frames that are in progress.
-   */
+  /** Faults that have ended may still have effects until this time, for example a slow sync that is still running. */
   #slowUntilMs = 0;
 
   constructor(victims: FaultTargets) {
@@ -103,7 +104,7 @@ export class Nemesis {
         return this.#crash(node, harm.death);
       }
       case 'broken transfer':
-        // Give up before registering handlers: those of a fault that never becomes active would never be removed.
+        // Return before registering disk handlers. They are removed only when an active fault ends, so they would leak.
         if (!node.isRunning) return false;
         active.watches.push(...breakTransfers(harm, this.#victims));
         this.#waitUntilBehind(active, lastIndexOf(node), () => this.#victims.revive(node));
@@ -205,7 +206,7 @@ export class Nemesis {
 
   #replaceByCopy(node: SimulatedNode, of: 'itself' | 'another'): boolean {
     const { nodes, mayDestroy, putBack } = this.#victims;
-    // Copy only from a running node, because the directory of a stopped node might itself be a foreign copy.
+    // Copy only from a running node. A stopped node's directory might itself be a copy from another node.
     const other = nodes.find((each) => each !== node && each.isRunning);
     const copy = of === 'itself' ? this.#copies.of(node) : (other?.disk.snapshot() ?? null);
     if (copy === null || !mayDestroy(node)) return false;
@@ -264,7 +265,7 @@ export class Nemesis {
     this.#apply();
   }
 
-  /** Sets connections, delays and disks according to all current faults together. */
+  /** Recomputes the network, disk and client-load settings from all faults that are currently active. */
   #apply(): void {
     const { network, nodes, climate, hosts, flood } = this.#victims;
     const active = [...this.#active];

@@ -1,11 +1,14 @@
-/** Sets the state of the network according to all current faults together. */
+/** Recomputes the network conditions (blocked links, delays and losses) from all active faults. */
 import type { Climate, Weather } from '../../network/weather.ts';
 import type { Active } from './active-fault.ts';
 import { blockedPairs, latePairs } from '../plan/blocked-pairs.ts';
 import type { Hosts } from '../plan/blocked-pairs.ts';
 import { answersLost, lateCopies } from '../plan/harm-effects.ts';
 
-/** Applies all active faults to the network. `climate` has the delays and losses for when no fault overrides them. */
+/**
+ * Applies all active faults to the network conditions (`weather`). `climate` gives the normal delays and loss rates,
+ * which apply unless a fault overrides them.
+ */
 export function setWeather(
   weather: Weather,
   active: readonly Active[],

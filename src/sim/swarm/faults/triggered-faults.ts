@@ -1,4 +1,7 @@
-/** Faults that strike when a certain event occurs, usually a disk write. Each returns a function that cancels it. */
+/**
+ * Faults that are triggered by an event, usually a disk write, rather than at a fixed time. Each function here arms one
+ * fault and returns the means to cancel it.
+ */
 import { membersOf } from '../../../raft/members/quorum.ts';
 import type { MemberWish } from '../../../server/cluster/changes.ts';
 import type { DurableStep } from '../../disk/index.ts';
@@ -9,7 +12,10 @@ import type { FaultTargets } from './fault-targets.ts';
 type Of<K extends Harm['kind']> = Extract<Harm, { kind: K }>;
 type Unwatch = () => void;
 
-/** Calls `act` when the node's disk has reported `steps` more stages of durable operations (see `DurableStep`). */
+/**
+ * Calls `act` after `steps` more disk steps of the node. A disk step is one stage of a durable disk operation, such as
+ * the start or the completion of a write (see `DurableStep`).
+ */
 export function atStep(node: SimulatedNode, steps: number, act: () => void): Unwatch {
   let left = steps;
   return watch(node, () => {
@@ -18,7 +24,10 @@ export function atStep(node: SimulatedNode, steps: number, act: () => void): Unw
   });
 }
 
-/** Crashes the node `steps` disk stages after each log truncation begins, then calls `died`, which must restart it. */
+/**
+ * Crashes the node during each log truncation, `steps` disk steps after the truncation begins. A disk step is one stage
+ * of a disk operation (see `DurableStep`). Then calls `died`, which must restart the node.
+ */
 export function crashInTruncation(
   node: SimulatedNode,
   { death, steps }: Of<'crash in truncation'>,
@@ -35,7 +44,10 @@ export function crashInTruncation(
   });
 }
 
-/** Repeatedly crashes or stops a snapshot's sender or receiver, whenever the receiver has written `chunks` chunks. */
+/**
+ * Interrupts snapshot transfers: each time a receiver has written `chunks` more chunks, crashes or stops the sender or
+ * the receiver, and restarts it after `downMs`.
+ */
 export function breakTransfers(
   { end, how, chunks, downMs }: Of<'broken transfer'>,
   { kernel, nodes, revive }: Pick<FaultTargets, 'kernel' | 'nodes' | 'revive'>,
@@ -69,8 +81,8 @@ export function damageAtMoment(
 ): Unwatch {
   return watch(node, (step) => {
     if (step.operation !== 'overwrite') return;
-    // Overwrites are taken as writes of the watermark file. Just before such a write, the newest acknowledged entries
-    // are not covered by the watermark yet.
+    // An 'overwrite' is assumed to be an update of the watermark file, which counts the log's durable write batches.
+    // When the update begins, the newest entries are not counted yet. When it lands, they are.
     const isUnrecorded = step.moment === 'begins' && node.disk.endsInUnrecordedEntries;
     const isPromise = step.moment === 'lands' && node.disk.endsInPromise;
     if (moment === 'after a promise' ? isPromise : isUnrecorded) destroy();
@@ -78,7 +90,10 @@ export function damageAtMoment(
 }
 
 const ASK_EVERY_MS = 100;
-/** Voters are removed only down to this number, because a single node has no peer to recover lost data from. */
+/**
+ * The simulator never shrinks the cluster below this many voters, because a single node has no peer from which it could
+ * recover lost data.
+ */
 const VOTERS_LEAST = 2;
 
 /**

@@ -108,7 +108,7 @@ function directedPairs(
   return pairs.map(([from, to]) => ({ from: nodes[from] ?? '', to: nodes[to] ?? '' }));
 }
 
-/** Returns the directed links to which the fault adds latency. `self` is the host of the node that it targets. */
+/** Returns the directed links to which the fault adds latency. `self` is the host of the fault's target node. */
 export function latePairs(harm: Harm, self: Host, sinceMs: number, hosts: Hosts): readonly LatePair[] {
   if (harm.kind === 'slow links') {
     return slowLinks(harm, hosts).map((pair) => ({ ...pair, lateMs: harm.lateMs, sinceMs }));

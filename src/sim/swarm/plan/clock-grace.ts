@@ -1,7 +1,7 @@
 /**
- * Calculates how much inaccurate clocks may change the duration of leases. Cluster time follows the leader's clock,
- * which may run fast or slow. When its clock jumps ahead, the leader counts at most one election timeout as elapsed
- * time, and treats the rest of the jump as a pause of its process.
+ * Calculates how far the clock faults of a run can move a node's clock away from true time. The checks of lease expiry
+ * and of read staleness use the result as their tolerance. Leases are timed by the leader's clock, which may run fast
+ * or slow. If that clock jumps ahead, the leader counts at most one election timeout of the jump as elapsed time.
  */
 import type { Fault } from './faults.ts';
 import type { Plan } from './plan.ts';
@@ -11,7 +11,7 @@ type Clocks = Pick<Plan, 'faults' | 'timing'>;
 /** An allowance for rounding: nodes read their clocks in whole milliseconds, at both ends of an interval. */
 const ROUNDING_MS = 2;
 
-/** Returns the most milliseconds that a leader's clock may have gained on true time between two times. */
+/** Returns the maximum number of milliseconds that a leader's clock may have gained between `fromMs` and `toMs`. */
 export function aheadMs({ faults, timing }: Clocks, fromMs: number, toMs: number): number {
   const parts = faults.map((fault) => {
     const { harm } = fault;
@@ -22,7 +22,7 @@ export function aheadMs({ faults, timing }: Clocks, fromMs: number, toMs: number
   return parts.reduce((sum, part) => sum + part, ROUNDING_MS);
 }
 
-/** Returns the most milliseconds that a node's clock may have lost against true time between two times. */
+/** Returns the maximum number of milliseconds that a node's clock may have lost between `fromMs` and `toMs`. */
 export function behindMs({ faults }: Clocks, fromMs: number, toMs: number): number {
   const parts = faults.map((fault) => {
     if (!('rate' in fault.harm)) return 0;

@@ -1,7 +1,7 @@
 /**
- * Adds to a plan a period in which only a minority of the nodes has faults. While many faults overlap, a majority is
- * rarely healthy for long enough to check that it serves clients (laws/service/service.ts). So half of the plans get such a
- * period at the end of the fault phase of one round.
+ * Adds a period to a run's fault schedule in which only a minority of the nodes has faults. Random faults overlap so
+ * much that a majority is rarely healthy for long enough to check that it serves clients (laws/service/service.ts). So
+ * half of the runs get such a period, at the end of one of their fault phases.
  */
 import type { RandomStream } from '../../kernel/random.ts';
 import { drawHarm } from './draw-harm.ts';
@@ -21,8 +21,8 @@ const ABSENCES: readonly HarmKind[] = [
   'resets',
 ];
 /**
- * The length of the period with a healthy majority, in election timeouts: two for the effects of earlier faults to wear
- * off, and up to eight until all healthy nodes must serve.
+ * The length of the period in which only a minority has faults, in election timeouts. Two timeouts let the effects of
+ * earlier faults wear off, and the healthy nodes then have eight to answer clients.
  */
 const LASTS = 10;
 
@@ -33,11 +33,12 @@ export function withAbsence(
   { rounds, size, timing }: Pick<Plan, 'rounds' | 'size' | 'timing'>,
 ): readonly Fault[] {
   const kinds = all.filter((kind) => ABSENCES.includes(kind));
-  // Skip the first round, because the cluster is founded in it.
+  // Pick any round (a fault phase plus a recovery phase) except the first, in which the cluster is still forming.
   const round = draws.pick(rounds.slice(1));
   if (kinds.length === 0 || draws.chance(50)) return faults;
   const overMs = Math.max(round.fromMs, round.calmFromMs - LASTS * timing.electionTimeoutMaxMs);
-  // Begin the new faults 1 ms after the earlier ones end, because the end of a fault restarts its node.
+  // Start the new faults 1 ms after the earlier faults end. Ending a fault restarts its node, which could undo a new
+  // fault on the same node.
   const atMs = overMs + 1;
   const forMs = round.calmFromMs - atMs;
   const whoms = ['leader', draws.below(size)] as const;
@@ -47,7 +48,10 @@ export function withAbsence(
   return [...faults.flatMap((fault) => overBy(overMs, fault, round)), ...absences];
 }
 
-/** Makes a fault of this round end by `endMs`. Drops the fault if it begins later or waits for an event. */
+/**
+ * Shortens a fault so that it ends by `endMs`. Drops the fault if it starts at or after `endMs`, or if it waits for an
+ * event and so has no fixed end. A fault outside the given round's fault phase is returned unchanged.
+ */
 function overBy(endMs: number, fault: Fault, { fromMs, calmFromMs }: Round): readonly Fault[] {
   if (fault.atMs < fromMs || fault.atMs >= calmFromMs) return [fault];
   if (fault.atMs >= endMs || waits(fault.harm)) return [];

@@ -1,6 +1,7 @@
 /**
- * Kinds of faults that were added after many regression seeds had been recorded. Each kind has its own random stream,
- * so adding it does not change which other faults a seed draws. Recorded seeds run without these kinds.
+ * Generates the "extra" kinds of faults, which were added after many seeds had been recorded as regression tests. Each
+ * extra kind has its own random stream, so it does not change the other faults that a seed produces. The older
+ * regression seeds run with the extra kinds turned off.
  */
 import type { CoreTuning } from '../../../server/contract/core-tuning.ts';
 import type { RandomSource, RandomStream } from '../../kernel/random.ts';
@@ -19,14 +20,17 @@ export const EXTRA_KINDS: readonly HarmKind[] = [
 /** The percentage of seeds that get each extra kind of fault. */
 const PERCENT = 30;
 /**
- * Kinds that fewer seeds get than `PERCENT`. No data is damaged while the membership changes, and most seeds should
- * test damaged data.
+ * Overrides `PERCENT` for the kinds of faults that cause membership entries (an upgrade causes one too). They are rarer
+ * because the simulator damages no data during a membership change, and most runs should test damaged data.
  */
 const PERCENT_OF: { readonly [kind in HarmKind]?: number } = { 'other members': 15, 'other version': 15 };
-/** Extra faults begin no earlier than this time in the run, to let the cluster be founded first. */
+/** These faults start no earlier than this many milliseconds into the run, so that the cluster can form first. */
 const FOUNDED_MS = 3_000;
 
-/** Draws the faults of the extra kinds. If `wanted` is given, it selects the kinds; otherwise they are drawn too. */
+/**
+ * Generates random faults of the kinds in `EXTRA_KINDS`. If `wanted` is given, only the kinds that it lists are used.
+ * Otherwise the kinds are chosen at random.
+ */
 export function drawExtras(
   source: RandomSource,
   wanted: readonly HarmKind[] | undefined,
@@ -41,9 +45,9 @@ export function drawExtras(
 }
 
 /**
- * Low limits, for open requests and for uncommitted bytes in the leader's log, with which a node is quickly overloaded.
- * The request limits are at least the number of clients, so that each client has a share and a client with few requests
- * must still be served.
+ * Low limits on concurrent requests and on uncommitted bytes, which make a node easy to overload. The request limits
+ * are never below the number of clients. Each client then has a share of at least one request, so a client that sends
+ * few requests must still be served.
  */
 const LITTLE: readonly Partial<CoreTuning>[] = [
   { openMin: 8, openAtFirst: 8, proposedBytesMax: 300 },
@@ -52,7 +56,8 @@ const LITTLE: readonly Partial<CoreTuning>[] = [
 ];
 
 /**
- * If the plan has a flood fault, draws the number of client crowds and lowers the nodes' limits so that they overload.
+ * If `faults` contains a 'flood', chooses the number of machines that send request bursts (`crowds`), and lowers the
+ * nodes' limits so that the bursts overload them.
  */
 export function drawCrowds(
   draws: RandomStream,
@@ -70,10 +75,11 @@ function drawIn(
   size: number,
 ): readonly Fault[] {
   const leastMs = Math.max(fromMs, FOUNDED_MS);
-  // A broken transfer lasts until the fault phase of the round ends, so it begins in the first third of that phase.
-  // There is only one in each round, because several would leave no majority.
+  // A 'broken transfer' fault lasts until the end of the fault phase. It starts in the first third of the phase, to
+  // have time to act. Each phase gets only one, because several could take down a majority of the nodes.
   const isLong = kind === 'broken transfer';
-  // An upgrade also begins in the first third, because the feature level rises only ten seconds after the upgrade.
+  // Upgrades start in the first third of the fault phase, because the cluster waits ten seconds after an upgrade before
+  // it switches to the new formats.
   const isUpgrade = kind === 'other version';
   const spanMs = (calmFromMs - leastMs) / (isLong || isUpgrade ? 3 : 1);
   const several = (): number => (isUpgrade ? size : draws.between(1, 3));

@@ -1,10 +1,10 @@
-/** Draws one fault of a kind with its parameters. */
+/** Generates one fault of a given kind, with random parameters. */
 import type { RandomStream } from '../../kernel/random.ts';
 import { LEVELS } from '../../../wire/versions.ts';
 import { SPARES } from './faults.ts';
 import type { Harm, HarmKind, Whom } from './faults.ts';
 
-/** The feature level of a fictitious next software version, for simulating upgrades. */
+/** The feature level (format version) of a fictitious next release, used to simulate upgrades. */
 export const NEXT_LEVEL = LEVELS.max + 1;
 
 export function drawHarm(
@@ -124,7 +124,7 @@ function drawWhom(draws: RandomStream, size: number): Whom {
   return draws.chance(20) ? 'follower' : draws.below(size);
 }
 
-/** Draws a subset of the node numbers, with at least one node inside and at least one outside. */
+/** Returns a random subset of the node numbers that is neither empty nor the whole cluster. */
 function drawGroup(draws: RandomStream, size: number): readonly number[] {
   const all = Array.from({ length: size }, (_, i) => i);
   const group = all.filter(() => draws.chance(50));

@@ -1,6 +1,6 @@
 /**
- * Draws the plan of a run from its seed. Each seed uses only a part of the kinds of faults (swarm testing, Groce et al.
- * 2012), because some faults hide the effects of others.
+ * Generates a run's plan (its cluster, load and faults) from a seed. Each seed enables only a random subset of the
+ * fault kinds, because some faults hide the effects of others (swarm testing, Groce et al. 2012).
  */
 import { SESSION_LIMITS } from '../../../kv/sessions/session-table.ts';
 import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
@@ -19,15 +19,17 @@ import { drawHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
 import type { Plan, Round, Timing } from './plan.ts';
 
 export interface PlanOptions {
-  /** The number of founding nodes. @default drawn from 3 and 5 */
+  /** The initial number of nodes. @default 3 or 5, chosen at random */
   readonly size?: number;
-  /** The virtual time of all rounds together. @default 120,000 */
+  /** The length of the run in virtual milliseconds, excluding the final checks. @default 120,000 */
   readonly durationMs?: number;
   /**
-   * The client load. `light`: few requests and slow heartbeats, so that most of a run consists of faults and their
-   * effects; it takes a quarter of the CPU time of `full`. `heavy`: also requests with a hundred keys, clients that do
-   * not read their sockets, and disks with little space (heavy-load.ts).
-   * @default 'full': about 50 requests a second
+   * The client load.
+   * - `light`: few requests and slow heartbeats. It takes a quarter of the CPU time of `full`.
+   * - `full`: about 50 requests a second.
+   * - `heavy`: adds requests with a hundred keys, clients that do not read their sockets, and disks with little
+   *   space (heavy-load.ts).
+   * @default 'full'
    */
   readonly load?: 'full' | 'light' | 'heavy';
   /**
@@ -36,8 +38,8 @@ export interface PlanOptions {
    */
   readonly snapshots?: 'often' | 'never';
   /**
-   * The levels of reads. `every` adds reads with bounded staleness. `plain` uses only linearizable and local reads, to
-   * reproduce seeds that were recorded before there were bounded reads.
+   * The consistency levels of reads. `plain` uses only linearizable and local reads, and `every` adds reads with
+   * bounded staleness. `plain` reproduces seeds that were recorded before bounded staleness existed.
    * @default 'every' in 30 % of the seeds; 'plain' if `extras` is 'never'
    */
   readonly reads?: 'every' | 'plain';
@@ -52,7 +54,7 @@ export interface PlanOptions {
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` leaves out the fault kinds of draw-extras.ts, to reproduce seeds that were recorded before them.
+   * `never` omits the fault kinds in draw-extras.ts, to reproduce seeds that were recorded before these kinds existed.
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
@@ -79,8 +81,8 @@ const SLOW_TIMINGS: readonly Timing[] = [
 const LIGHT = 8;
 
 /**
- * The core settings from which a plan draws. `checkInvariants: 'all'` scans all log entries in memory after every step,
- * so it is combined only with a small `tailBytesMax`.
+ * The Raft tunings from which each run picks one at random. `checkInvariants: 'all'` scans all log entries in memory
+ * after every step, so it is used only with a small in-memory log (`tailBytesMax`).
  */
 const TUNINGS: readonly Partial<CoreTuning>[] = [
   {},
@@ -91,7 +93,7 @@ const TUNINGS: readonly Partial<CoreTuning>[] = [
 
 const PAGES: readonly Partial<NodeLimits>[] = [{}, { pageRecordsMax: 4, pageBytesMax: 100 }];
 
-/** Session limits from which a plan draws: the default of 10,000, or so few that some clients get no session. */
+/** Each run picks one of these session limits: the default of 10,000, or so few that some clients get no session. */
 const FEW_SESSIONS: readonly Partial<SessionLimits>[] = [{}, { sessionsMax: 8 }, { sessionsMax: 5 }];
 
 const WATCHERS = 2;
@@ -99,7 +101,10 @@ const WATCHERS = 2;
 const EVERY_LEVEL_PERCENT = 30;
 
 const NO_SNAPSHOTS = Number.MAX_SAFE_INTEGER;
-/** The log sizes that trigger a snapshot. An entry has about 100 bytes, so snapshots are frequent in every run. */
+/**
+ * Each run picks one of these log sizes as its snapshot threshold. An entry has about 100 bytes, so snapshots are
+ * frequent in every run.
+ */
 const SNAPSHOT_LOG_BYTES: readonly number[] = [1_000, 3_000, 10_000];
 
 export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
@@ -128,7 +133,8 @@ export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
     clients,
     watchers: watches === 'never' ? 0 : WATCHERS,
     locks: locks !== 'never',
-    // About 50 operations a second in total, with about two clients on each machine.
+    // The longest pause between a client's requests. It is scaled so that all clients together (about two on each
+    // machine) send about 50 requests a second.
     thinkMsMax: 2 * clients * shape.pick([20, 40, 40, 80]) * (isLight ? LIGHT : 1),
     climate: { ...CALM, delayLeastMs: shape.pick([0.1, 0.3, 2]), delaySpreadMs: shape.pick([0.2, 1, 8]) },
     ...drawCrowds(source.stream('crowds'), faults, source.stream('tuning').pick(TUNINGS)),
@@ -151,7 +157,10 @@ function roundsOf(durationMs: number): readonly Round[] {
   }));
 }
 
-/** Returns the kinds of faults that the options allow. 'left behind' needs log compaction, and therefore snapshots. */
+/**
+ * Returns the kinds of faults that the options allow. Without snapshots, 'left behind' is excluded, because that fault
+ * waits for a log compaction.
+ */
 function kindsFor({ snapshots, load, kinds: wanted }: PlanOptions): readonly HarmKind[] {
   const all = (wanted ?? HARM_KINDS).filter((kind) => !EXTRA_KINDS.includes(kind));
   if (wanted !== undefined) return all;
@@ -175,7 +184,7 @@ function drawFaults(
   const lastsMs = draws.pick([300, 2_000, 8_000]);
   const faults: Fault[] = [];
   for (const [i, { fromMs, calmFromMs }] of rounds.entries()) {
-    // In 60 % of the plans, the first fault waits 3 s so that the cluster can be founded undisturbed.
+    // In 60 % of the runs, the first 3 s have no faults, so that the cluster can form undisturbed.
     const startMs = i === 0 && draws.chance(60) ? fromMs + 3_000 : fromMs;
     if (startMs === 0) faults.push(...drawFounding(draws, kinds, size));
     for (
@@ -185,8 +194,8 @@ function drawFaults(
     ) {
       faults.push({
         atMs,
-        // Cut the fault off at the end of the fault phase. A clog could not be ended early, because the arrival times
-        // of its messages are fixed when they are sent.
+        // Limit the duration so that the fault ends within the fault phase. Ending it by force later would not work for
+        // a 'clog' (held-back messages), because the arrival time of a message is fixed when it is sent.
         forMs: Math.min(1 + draws.below(lastsMs * 2), calmFromMs - atMs),
         harm: drawHarm(draws.pick(kinds), draws, size),
       });
@@ -206,7 +215,7 @@ const FOUNDING_KINDS: ReadonlySet<HarmKind> = new Set<HarmKind>([
   'failing disk',
 ]);
 
-/** Draws several faults in the first 400 ms of a run, so that they hit the founding of the cluster, often together. */
+/** Generates several faults in the first 400 ms of a run, so that they overlap while the cluster is forming. */
 function drawFounding(draws: RandomStream, all: readonly HarmKind[], size: number): readonly Fault[] {
   const kinds = all.filter((kind) => FOUNDING_KINDS.has(kind));
   if (kinds.length === 0) return [];
@@ -214,7 +223,8 @@ function drawFounding(draws: RandomStream, all: readonly HarmKind[], size: numbe
     const kind = draws.pick(kinds);
     const whom = draws.below(size);
     const forMs = draws.between(1, 400);
-    // 'crash at step' is armed at time 0, because founding has only a few disk operations.
+    // A 'crash at step' fault counts disk operations. It starts at time 0 below, because forming the cluster takes only
+    // a few disk operations, which a later start would miss.
     const death = draws.pick(['kill', 'power cut'] as const);
     if (kind === 'crash at step')
       return { atMs: 0, forMs, harm: { kind, whom, death, steps: draws.between(1, 20) } };

@@ -1,4 +1,4 @@
-/** The faults of a run as data. A schedule can be printed, repeated, and reduced by removing faults. */
+/** Defines all kinds of faults as plain data, so that a fault schedule can be printed, replayed and minimised. */
 import type { Damage, DiskFaults } from '../../disk/index.ts';
 import type { Climate } from '../../network/weather.ts';
 import type { Death } from '../../node/simulated-node.ts';
@@ -7,21 +7,22 @@ import type { Death } from '../../node/simulated-node.ts';
 export const SPARES = 2;
 
 /**
- * The node that a fault targets: its number from 0 on, with the spare nodes last, or its role when the fault begins.
+ * The target node of a fault: either a zero-based node number, or the role that the node has when the fault begins.
+ * Spare nodes, which may join the cluster later, have the highest numbers.
  */
 export type Whom = number | 'leader' | 'follower';
 
 export type Harm =
   | { readonly kind: 'crash'; readonly whom: Whom; readonly death: Death }
   /**
-   * Crashes the node when its disk has reported `steps` more stages of durable operations: before a write, during it,
-   * or after it but before its acknowledgement.
+   * Crashes the node after `steps` more disk steps. A disk step is one stage of a durable operation: before the write,
+   * during the write, or after the write but before its acknowledgement.
    */
   | { readonly kind: 'crash at step'; readonly whom: Whom; readonly death: Death; readonly steps: number }
   /**
    * Crashes nodes while they truncate their logs. The leader is isolated first, so that it appends entries that it must
-   * truncate later. From then until the round stops injecting faults, each node that begins a truncation crashes after
-   * `steps` more disk events (a write begins, is under way, or ends).
+   * truncate later. Until the current fault phase ends, each node that begins a truncation crashes after `steps` more
+   * disk steps (a write begins, is in progress, or completes).
    */
   | {
       readonly kind: 'crash in truncation';
@@ -30,7 +31,9 @@ export type Harm =
       readonly steps: number;
       readonly downMs: number;
     }
-  /** The node stays down until the others have compacted entries that it lacks, so that it needs a snapshot. */
+  /**
+   * Crashes the node and keeps it down until a peer has compacted entries that it lacks, so that it needs a snapshot.
+   */
   | { readonly kind: 'left behind'; readonly whom: Whom; readonly death: Death }
   | { readonly kind: 'stop'; readonly whom: Whom }
   | { readonly kind: 'sleep'; readonly whom: Whom }
@@ -38,9 +41,9 @@ export type Harm =
   | { readonly kind: 'partition'; readonly group: readonly number[]; readonly clientsToo: boolean }
   | { readonly kind: 'isolate'; readonly whom: Whom; readonly way: 'both' | 'in' | 'out' }
   /**
-   * The leader is isolated from its peers but not from its clients, and its clock runs at `rate`, so it steps down
-   * late. `companions` other nodes, too few for a majority, are isolated with it. For `slowMs` before the isolation its
-   * disk is already slow, so that it has sent entries that it is still writing.
+   * Isolates the leader from its peers but not from its clients. The leader's clock runs slowly (at `rate`), so it
+   * steps down late. `companions` other nodes, too few for a majority, stay connected to the leader. The leader's disk
+   * is slow from `slowMs` before the isolation, so the leader has sent entries that it has not synced yet.
    */
   | {
       readonly kind: 'stale leader';
@@ -49,23 +52,25 @@ export type Harm =
       readonly slowMs: number;
       readonly companions: number;
     }
-  /** `group` and the other nodes cannot reach each other, but all can reach the node `bridge`. */
+  /**
+   * The nodes in `group` and the remaining nodes cannot reach each other, but both sides can reach the node `bridge`.
+   */
   | { readonly kind: 'bridge'; readonly bridge: number; readonly group: readonly number[] }
   /** Each node can reach only its two neighbours in a ring. */
   | { readonly kind: 'ring' }
   /** Blocks the listed links, each given as [from, to] in node numbers, in that direction only. */
   | { readonly kind: 'one-way'; readonly pairs: readonly (readonly [number, number])[] }
-  /** On these one-way links messages keep their order, but arrive up to `lateMs` later. */
+  /** Delays messages on the listed [from, to] links by up to `lateMs`, without reordering them. */
   | {
       readonly kind: 'slow links';
       readonly pairs: readonly (readonly [number, number])[];
       readonly lateMs: number;
-      /** If true, requests of clients are delayed too, so one may arrive long after its retry at another node. */
+      /** If true, client requests are delayed too, so a request may arrive long after its retry at another node. */
       readonly clientsToo: boolean;
     }
   /**
-   * The leader's messages to the nodes in `group` get a growing delay. Then the leader is stopped and transfers
-   * leadership, so that its last messages arrive after those of its successor.
+   * Delays the leader's messages to the nodes in `group` more and more, and then stops the leader gracefully. The
+   * leader transfers leadership, so its last messages arrive after the first messages of the new leader.
    */
   | {
       readonly kind: 'late farewell';
@@ -74,15 +79,13 @@ export type Harm =
       readonly lateMs: number;
     }
   /**
-   * This percentage of the writes in sessions arrives once more after their answer, like a request that was delayed in
-   * the network and repeated elsewhere.
+   * Delivers `percent` % of the clients' session writes a second time, after they were answered. This simulates a
+   * delayed request that arrives after the client's retry has succeeded.
    */
   | { readonly kind: 'late copies'; readonly percent: number; readonly lateMs: number }
-  /** This percentage of the answers to clients is lost while the connections remain. */
+  /** Drops `percent` % of the answers to clients, without closing the connections. */
   | { readonly kind: 'lost answers'; readonly percent: number }
-  /**
-   * The connections of a node, including those to clients, are reset one after another. Messages in transit are lost.
-   */
+  /** Every `everyMs`, resets a connection of the node to a peer or a client. Messages in transit are lost. */
   | { readonly kind: 'resets'; readonly whom: Whom; readonly everyMs: number }
   | { readonly kind: 'flap'; readonly whom: Whom; readonly everyMs: number }
   | { readonly kind: 'clog'; readonly whom: Whom }
@@ -98,19 +101,21 @@ export type Harm =
       readonly whom: Whom;
       readonly damage: Damage;
       /**
-       * When the damage strikes. `after a promise` waits until the last batch is a term or vote that the watermark
-       * covers. `before the watermark` waits for entries that the watermark does not cover yet.
+       * When to damage the data. The watermark file counts the log's durable write batches.
+       * - `after a promise`: when the last batch holds only a term or vote, and the watermark file counts that batch.
+       * - `before the watermark`: when the last batch holds entries, and the watermark file does not count it yet.
        */
       readonly moment: 'at once' | 'after a promise' | 'before the watermark';
     }
   /**
-   * Simulates a disk that reported syncs without making them. After `steps` stages of disk operations the power fails,
-   * and the end of the log is lost: `beyond` more batches than can be lost undetected. Never affects a majority.
+   * Simulates a disk that acknowledges syncs without performing them. After `steps` more stages of disk operations, the
+   * power fails and the newest write batches are lost. The loss is `beyond` batches larger than the largest loss that
+   * the node could overlook. Never affects a majority.
    */
   | { readonly kind: 'lying disk'; readonly whom: Whom; readonly steps: number; readonly beyond: number }
   /**
-   * The node stays down until it needs a snapshot. From then until the fault phase of the round ends, the sender or the
-   * receiver of every snapshot is killed or stopped in the middle of the transfer.
+   * Interrupts snapshot transfers. The node stays down until it needs a snapshot. Until the current fault phase ends,
+   * the sender or the receiver (`end`) of every snapshot is killed or stopped in the middle of the transfer.
    */
   | {
       readonly kind: 'broken transfer';
@@ -123,10 +128,14 @@ export type Harm =
   /** Every `everyMs`, many clients send requests at the same moment: more than the nodes accept. */
   | { readonly kind: 'flood'; readonly everyMs: number }
   /**
-   * The listed clients stay connected but receive nothing. `places` are indexes into the clients, then the watchers.
+   * Some clients stay connected but receive nothing. `places` lists them by index, in a list of all client machines
+   * followed by all watcher machines.
    */
   | { readonly kind: 'deaf clients'; readonly places: readonly number[] }
-  /** The disks of the node and of `companions` other nodes report only `share` times their reserve as free space. */
+  /**
+   * The node and `companions` other nodes run low on disk space. Their disks report `share` times the configured
+   * reserve (the space that a node must keep free) as free.
+   */
   | {
       readonly kind: 'short disk';
       readonly whom: Whom;
@@ -135,9 +144,15 @@ export type Harm =
     }
   /** Removes the node from the cluster if it is a member, and adds it otherwise, while other faults go on. */
   | { readonly kind: 'other members'; readonly whom: Whom }
-  /** The node is killed and restarts as another software version, which supports feature levels up to `levelMax`. */
+  /**
+   * Kills the node and restarts it as another software version. `levelMax` is the highest feature level (format
+   * version) that this software supports.
+   */
   | { readonly kind: 'other version'; readonly whom: Whom; readonly levelMax: number }
-  /** The node's directory is replaced by an older copy of itself, taken when faults last ended, or by a peer's. */
+  /**
+   * Replaces the node's data directory with a copy. For 'itself', the copy is the node's own directory as of the end of
+   * the previous fault phase. For 'another', it is a peer's current directory.
+   */
   | { readonly kind: 'copied directory'; readonly whom: Whom; readonly of: 'itself' | 'another' };
 
 export type HarmKind = Harm['kind'];

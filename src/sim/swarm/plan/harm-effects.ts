@@ -1,15 +1,18 @@
-/** The effects of a fault on disks and answers, and its duration. */
+/** Functions that describe what a fault does: which nodes, disks and client answers it affects, and for how long. */
 import type { DiskFaults } from '../../disk/index.ts';
 import type { CopyRate } from '../../network/weather.ts';
 import type { Fault, Harm } from './faults.ts';
 
-/** Whether the fault ignores `forMs` and waits for an event, at most until the fault phase of the round ends. */
+/** Whether the fault waits for an event instead of ending after `forMs`. It ends with the fault phase at the latest. */
 export function waits(harm: Harm): boolean {
   if (['crash in truncation', 'left behind', 'broken transfer'].includes(harm.kind)) return true;
   return harm.kind === 'damage' && harm.moment !== 'at once';
 }
 
-/** Whether the fault affects the node `whom`: as its target `node`, or as a companion in a 'short disk' fault. */
+/**
+ * Whether the fault affects the node `whom`. A fault affects its target, `node`. A 'short disk' fault also affects the
+ * first `companions` other nodes.
+ */
 export function befalls<Node>(
   { fault: { harm }, node }: { readonly fault: Fault; readonly node: Node | null },
   whom: Node,
@@ -19,7 +22,10 @@ export function befalls<Node>(
   return nodes.filter((each) => each !== node).indexOf(whom) < harm.companions;
 }
 
-/** Whether the fault makes every node count as unhealthy. 'late copies' does not, because it must have no effect. */
+/**
+ * Whether the fault degrades the whole network, so that no node is required to answer clients in time. Duplicated
+ * requests ('late copies') do not count, because the cluster must tolerate them.
+ */
 export function ailsAll({ kind }: Harm): boolean {
   return ['climate', 'slow links', 'late farewell', 'lost answers'].includes(kind);
 }
@@ -30,7 +36,7 @@ export function answersLost(harms: readonly Harm[]): number {
   return Math.max(0, ...shares);
 }
 
-/** Returns the settings of the last 'late copies' fault in the list, or null if there is none. */
+/** Returns the rate and delay of duplicated client requests, from the last 'late copies' fault; null without one. */
 export function lateCopies(harms: readonly Harm[]): CopyRate | null {
   return harms.findLast((harm) => harm.kind === 'late copies') ?? null;
 }
@@ -41,13 +47,19 @@ export function floodEveryMs(harms: readonly Harm[]): number | null {
   return times.length === 0 ? null : Math.min(...times);
 }
 
-/** Returns the least free disk space that the given faults leave, as a share of the reserve; null if none limits it. */
+/**
+ * Returns the lowest free disk space that the given faults impose, as a fraction of the space that a node must keep
+ * free. Returns null if no fault limits disk space.
+ */
 export function shareLeft(harms: readonly Harm[]): number | null {
   const shares = harms.flatMap((harm) => (harm.kind === 'short disk' ? [harm.share] : []));
   return shares.length === 0 ? null : Math.min(...shares);
 }
 
-/** How long low disk space may affect the cluster after it has ended: nodes poll once a second and tell their peers. */
+/**
+ * How long the cluster may still act on low disk space after space is available again. Nodes check their free space
+ * once a second and then report it to their peers.
+ */
 const SPACE_TOLD_MS = 2_500;
 
 /** Returns for how many milliseconds the effects of a fault may continue after the fault has ended. */

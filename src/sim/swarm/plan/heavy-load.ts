@@ -1,16 +1,17 @@
-/** Adds a heavy load to a plan: large requests to nodes that are slow and have little disk space. */
+/** The settings of a run with heavy load: large requests, slow nodes, and little disk space. */
 import type { RandomStream } from '../../kernel/random.ts';
 import type { HarmKind } from './faults.ts';
 
 /**
- * The disk reserve of every simulated node. It matters only under a heavy load, where disks report their free space.
+ * The disk space that every simulated node must keep free. It matters only in runs with heavy load, because only there
+ * do the simulated disks report their free space.
  */
 export const DISK_RESERVE_BYTES = 1_000_000;
 
 export interface HeavyLoad {
   /** The number of client machines that also send large requests, with about a hundred keys each. */
   readonly haulers: number;
-  /** How long one turn of a node's event loop takes. Work that needs many turns then delays other requests. */
+  /** The virtual time that one event-loop iteration of a node takes. Above 0, long tasks delay other requests. */
   readonly turnMs: number;
   /** Multiplies the size of frames to clients, so that a few frames fill the send buffer of a client that stalls. */
   readonly socketScale: number;

@@ -1,4 +1,4 @@
-/** Everything that a seed determines before a run. */
+/** A plan is the complete configuration of one simulation run, generated from a seed: cluster, load and faults. */
 import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
 import type { NodeLimits } from '../../../server/config/settings.ts';
 import type { CoreTuning } from '../../../server/contract/core-tuning.ts';
@@ -15,7 +15,7 @@ export interface Timing {
 
 export interface Plan extends HeavyLoad {
   readonly seed: number;
-  /** The number of nodes that found the cluster. */
+  /** The initial number of nodes in the cluster. */
   readonly size: number;
   /** The number of spare nodes, which can be added to the cluster during the run. */
   readonly spares: number;
@@ -24,7 +24,7 @@ export interface Plan extends HeavyLoad {
   readonly clients: number;
   /** The number of watchers, each on its own machine. */
   readonly watchers: number;
-  /** The number of machines with many clients that all send requests at once during a flood fault. */
+  /** The number of client machines that send bursts of requests during a 'flood' fault, to overload the nodes. */
   readonly crowds: number;
   /** Whether the run has clients that use a lock, and one client that tries to write without holding it. */
   readonly locks: boolean;
@@ -38,7 +38,10 @@ export interface Plan extends HeavyLoad {
   readonly sessionLimits: SessionLimits;
   /** The log size that triggers a snapshot. It is small, so that nodes often make snapshots and compact their logs. */
   readonly snapshotLogBytes: number;
-  /** The consistency levels from which most reads draw theirs; if empty, all reads are linearizable or local. */
+  /**
+   * Most reads pick their consistency level at random from this list. If it is empty, all reads are linearizable or
+   * local.
+   */
   readonly readLevels: readonly WantedLevel[];
   readonly rounds: readonly Round[];
   readonly faults: readonly Fault[];

@@ -1,4 +1,4 @@
-/** The settings of a plan's nodes, and the addresses of all hosts. */
+/** Derives the settings of the simulated nodes, and the names of all hosts, from a run's configuration (`Plan`). */
 import type { NodeSettings } from '../../../server/config/settings.ts';
 import { DEFAULT_LIMITS } from '../../../wire/defaults.ts';
 import type { Hosts } from './blocked-pairs.ts';
@@ -7,9 +7,9 @@ import type { Plan } from './plan.ts';
 
 const CLIENT_PORT = 7400;
 const PEER_PORT = 7401;
-/** History retention. It is so short that leaders compact the history several times in a run. */
+/** How long nodes keep old revisions. The revision limit is low, so that leaders compact several times in a run. */
 const HISTORY = { keptMs: 3_600_000, keptRevisions: 200 };
-/** The memory for values. It is so small that most values are in the scratch file most of the time. */
+/** The memory that a node may use for values. It is tiny, so that most values spill to the node's scratch file. */
 const MEMORY_BUDGET_BYTES = 512;
 
 export function hostsOf({ size, spares, clients, watchers }: Plan): Hosts {
@@ -28,7 +28,8 @@ export function settingsOf(plan: Plan): readonly NodeSettings[] {
     id,
     dataDir: `/data/${id}`,
     clusterName: 'simulated',
-    // A spare node gets all nodes as peers, because the leader that it must ask to join may be another spare node.
+    // A spare node, which joins later, lists all nodes as peers. It must reach the leader in order to join, and the
+    // leader may be another spare node.
     peers: place < plan.size ? founders : all,
     join: place >= plan.size,
     clientListen: { host: id, port: CLIENT_PORT },
