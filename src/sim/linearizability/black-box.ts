@@ -1,10 +1,10 @@
 /**
- * Judges a history by what clients saw: Wing and Gong's search over each group of keys. It knows neither the log nor
- * the order of revisions, so wrong revisions of a server cannot mislead it.
+ * The black-box linearizability checker, which uses only the operations that clients recorded. It runs Wing and Gong's
+ * search on each independent group of keys. It uses neither the log nor the order of revisions, so a server that
+ * reports wrong revisions cannot mislead it.
  *
- * Not judged here: `local` and bounded reads, which guarantee no order, and reads of earlier revisions and compactions,
- * which depend on the order of revisions. The checker that follows the log covers all of these. Failed operations are
- * also left out.
+ * This checker skips operations that were certainly not applied, and three more kinds, which the replay checker
+ * (replay/) covers: reads at the `local` or bounded-staleness level, reads of earlier revisions, and compactions.
  */
 import { checkAssumptions } from './history/assumptions.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
@@ -28,16 +28,23 @@ export type Verdict =
 /** The evidence that the operations on some keys are not linearizable. */
 export interface Refutation {
   readonly keys: readonly string[];
-  /** The end of the shortest illegal prefix of the history, which contains all operations called up to this time. */
+  /**
+   * The end time of the shortest non-linearizable prefix of the history. That prefix consists of all operations called
+   * up to this time.
+   */
   readonly untilMs: number;
-  /** The operation whose result cannot be explained. */
+  /** The operation whose result does not fit any valid order of the operations. */
   readonly blocked: ClientOperation;
-  /** The operations called by `untilMs` that are not in the longest valid order, including `blocked`, by call time. */
+  /**
+   * The operations that were called by `untilMs` but are missing from the longest valid order that the search found.
+   * Includes `blocked`. Sorted by call time.
+   */
   readonly open: History;
-  /** The last few operations of the longest valid order. `placedCount` is the length of that whole order. */
+  /** The last few operations of the longest valid order that the search found. */
   readonly lastPlaced: History;
+  /** The total number of operations in the longest valid order that the search found. */
   readonly placedCount: number;
-  /** The refutation as human-readable text. */
+  /** A human-readable explanation of why the operations are not linearizable. */
   readonly report: string;
 }
 
@@ -45,15 +52,19 @@ export interface BlackBoxOptions {
   /** The most steps that the search may take before it gives up. One step tries one call or backtracks once. */
   readonly stepsMax?: number;
   /**
-   * Returns the expected position of an operation in the order, such as its revision. A good hint speeds up the search;
-   * it never turns a legal history into an illegal one, or the reverse.
+   * Returns the expected position of an operation in the linearization order, for example its revision. The search
+   * tries operations with lower positions first. The hint affects only the speed, not whether a history counts as
+   * legal.
    */
   readonly hint?: (operation: ClientOperation) => number;
-  /** The lease expirations, if known from the log. @default any lease may have ended at any time (lease-ends.ts) */
+  /**
+   * The lease expirations from the log, each as a synthetic revocation (see lease-ends.ts).
+   * @default any lease may have expired at any time
+   */
   readonly leaseEnds?: History;
 }
 
-/** The default step limit of the search, which takes about ten seconds of CPU time. */
+/** The default step limit of the linearizability search. This many steps take about ten seconds of CPU time. */
 export const STEPS_MAX = 20_000_000;
 
 export function checkBlackBox(history: History, options: BlackBoxOptions = {}): Verdict {

@@ -1,10 +1,10 @@
 /**
- * Runs both linearizability checkers on one history: the black-box search, and the replay checker, which replays the
- * log. They use different information, so each checks the other. If the replay checker accepts a history, the search
- * must accept it too; otherwise one of them has a bug and neither result counts.
+ * Runs both linearizability checkers on one history. The black-box search uses only what the clients saw; the replay
+ * checker also uses the committed log. If the replay checker accepts a history, the search must accept it too.
+ * Otherwise one of the checkers has a bug, and the verdict is `contradiction`.
  *
- * The reverse is no contradiction: the log also shows errors that no client has noticed yet, such as a lost write that
- * was never read, or a stale read that an operation with an unknown outcome would explain.
+ * The replay checker may reject a history that the search accepts, because the log also shows errors that no client
+ * could notice. An example is a lost write that was never read.
  */
 import { checkBlackBox } from './black-box.ts';
 import type { BlackBoxOptions, Verdict } from './black-box.ts';
@@ -15,7 +15,7 @@ import { checkReplay } from './replay/check-replay.ts';
 import type { ReplayOptions, ReplayVerdict } from './replay/check-replay.ts';
 
 export interface Judgement {
-  /** Only `legal` passes. `unknown`: the search gave up. `contradiction`: the two checkers disagree. */
+  /** Only `legal` is a pass. `unknown` means that the search gave up, `contradiction` that the checkers disagree. */
   readonly verdict: 'legal' | 'illegal' | 'unknown' | 'contradiction';
   readonly blackBox: Verdict;
   readonly replay: ReplayVerdict;
@@ -24,13 +24,14 @@ export interface Judgement {
 }
 
 /**
- * The search's step limit (about a second) once the replay checker has found a violation. The verdict is then final,
- * and the search only adds detail to the report.
+ * The step limit of the black-box search (about one second) when the replay checker has already found a violation. The
+ * verdict is then final, and the search only adds detail to the report.
  */
 const STEPS_FOR_A_REPORT = 1_000_000;
 
 /**
- * Judges a history with both checkers. `log` must have all committed entries until after the last operation returned.
+ * Checks a history for linearizability with both the replay checker and the black-box search. `log` must contain every
+ * entry that was committed before the last operation returned.
  */
 export function judge(
   history: History,
@@ -48,7 +49,10 @@ export function judge(
 
 type Replayed = Extract<ReplayVerdict, { readonly type: 'legal' }>;
 
-/** Runs the search with help from the log, which settles unknown outcomes and suggests the order to try first. */
+/**
+ * Runs the black-box search with help from the replayed log. The log shows which writes with an unknown outcome took
+ * effect, and gives the order of operations to try first.
+ */
 function followReplay(history: History, replay: Replayed, options: BlackBoxOptions): Verdict {
   const settled = settleUnknown(history, replay);
   const hint = (operation: ClientOperation): number => {

@@ -1,12 +1,13 @@
 /**
- * Leases end by themselves, at times that no client knows. The search models the end of a lease as a revocation with an
- * unknown outcome, which may take effect at any time after the lease first appears in the history, or never.
+ * Leases expire at times that no client knows. The linearizability search models an expiry as a revocation with an
+ * unknown outcome, issued by the pseudo-client "time". The revocation may take effect at any time after the lease first
+ * appears in the history, or never.
  *
- *     a     [put x=1 with lease 7]   [get x=none]
- *     time  [revoke 7 …)
+ *   client a       [put x=1 with lease 7]   [get x: absent]
+ *   client time    [revoke lease 7 …)
  *
- * A lease can end as often as the history contains its grant. If there is no grant, it was granted once before its
- * first use. This is always so for ids that the cluster creates.
+ * A lease id can expire once for each of its grants in the history. A lease without a recorded grant is assumed to have
+ * been granted once, before its first use. That assumption always holds for ids that the cluster chooses.
  */
 import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
@@ -14,7 +15,7 @@ import { NO_LEASE } from './history/history.ts';
 
 /** What the history shows about one lease id. */
 interface Life {
-  /** When the id first appears in the history. The lease cannot expire earlier. */
+  /** When the lease id first appears in the history. The lease cannot expire earlier. */
   sinceMs: number;
   /** How often a lease with this id was granted. It can expire once for each grant. */
   grants: number;
@@ -29,8 +30,8 @@ export function leaseEnds(history: History): WriteOperation[] {
 }
 
 /**
- * Returns a synthetic revocation with an unknown outcome, which stands for the expiry of a lease. `number` must be
- * unique among these; it becomes a negative call id, which cannot collide with recorded ids.
+ * Returns a synthetic revocation with an unknown outcome, which stands for the expiry of a lease. Each such revocation
+ * needs a different `number`. The number is mapped to a negative call id, which cannot collide with a recorded id.
  */
 export function leaseEnd(lease: bigint, sinceMs: number, number: number): WriteOperation {
   return {

@@ -1,7 +1,8 @@
 /**
- * Divides a history into parts that can be judged separately. Keys that no operation uses together are separate
- * objects, and a history is linearizable if and only if the history of each object is (Herlihy and Wing's locality).
- * Scans, getMany and range deletes connect their keys. So do leases, because all keys of a lease are deleted together.
+ * Splits a history into independent groups of keys, which can be checked separately. A history is linearizable if and
+ * only if the history of each group is (Herlihy and Wing's locality theorem). Keys are in the same group if one
+ * operation, such as a scan or a transaction, uses them together. Keys with the same lease are also in one group,
+ * because the lease's expiry deletes them together.
  */
 import { behind } from './history/fenced-lines.ts';
 import type { ClientOperation, History } from './history/history.ts';
@@ -12,7 +13,7 @@ import { bytesText, keysInRange, lowerBound } from './history/text.ts';
 import type { Bytes, Fence, KeyRange, Operation, Query, TxnOperation } from '../../kv/contract/operation.ts';
 
 export interface Partition {
-  /** The keys of this partition, sorted. Empty if its operations touch no key that the history names. */
+  /** The sorted keys of this partition. May be empty, for example for a scan of a range that contains no known key. */
   readonly keys: readonly string[];
   readonly leases: readonly bigint[];
   readonly operations: History;
@@ -82,7 +83,10 @@ class Members {
   }
 }
 
-/** Merges the groups of all `places` (numbered keys and leases). Returns the first place, or null if there is none. */
+/**
+ * Merges the union-find groups of all `places`, which are the numbers of keys and leases. Returns the first of these
+ * numbers, or null if the list is empty.
+ */
 function tie(groups: Groups, places: readonly number[]): number | null {
   const anchor = places[0] ?? null;
   for (const place of places) groups.join(anchor ?? place, place);
@@ -140,7 +144,8 @@ function writeFootprint(write: Operation): Footprint {
 type Range = Footprint['ranges'][number];
 
 /**
- * Returns the key range of the fence's line. A fenced write depends on it, since its first ticket is the valid token.
+ * Returns the key range of the lock whose fencing token a write carries. The write depends on this range, because the
+ * first key in the range determines the valid token.
  */
 function lineRanges(fence: Fence | undefined): readonly Range[] {
   return fence === undefined ? [] : [prefixRange(fence.line)];

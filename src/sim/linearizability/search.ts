@@ -1,10 +1,11 @@
 /**
- * Wing and Gong's search (1993) with Lowe's cache (2017), as in porcupine's checker.go. It looks for an order of the
- * calls that respects real time and that the model can follow. It chooses one of the calls that began before the first
- * return of an unplaced call, continues from the resulting state, and backtracks at a dead end.
+ * The linearizability search of Wing and Gong (1993) with Lowe's cache (2017), as in porcupine's checker.go. It looks
+ * for an order of the calls that respects real time and that the model accepts. Each step appends ("places") one call
+ * to the order. A call is a candidate if it began before any of the remaining calls returned. If the model accepts no
+ * candidate, the search backtracks.
  *
- * Which open call is tried first affects only the duration. With a hint, such as the position in the committed log, a
- * legal history needs hardly any steps back, however many calls are concurrent.
+ * The order in which candidates are tried affects only the running time. With a good hint, such as the position in the
+ * committed log, a legal history needs almost no backtracking, even with many concurrent calls.
  */
 import { ExactVisited, HashedVisited } from './visited.ts';
 import type { Visited } from './visited.ts';
@@ -22,23 +23,27 @@ export type SearchResult<State> =
   | { readonly type: 'illegal'; readonly deadEnd: DeadEnd<State> };
 
 /**
- * Where the search got furthest before it failed. The results of all calls that returned before `blocked` can be
- * explained, but the result of `blocked` cannot. So the calls that began before `blocked` returned are the shortest
- * illegal prefix. Calls are given as indexes into the input.
+ * The furthest point that a failed linearizability search reached. The search could order all calls that returned
+ * before the call `blocked`, but not `blocked` itself. So the calls that began before `blocked` returned form the
+ * shortest non-linearizable prefix of the history. Each call is given as its index in the search's input.
  */
 export interface DeadEnd<State> {
   readonly blocked: number;
-  /** The number of calls in the longest valid order. `lastPlaced` has the last few of them, in that order. */
+  /** The number of calls in the longest valid order that the search found. */
   readonly placedCount: number;
+  /** The last few calls of the longest valid order. */
   readonly lastPlaced: readonly number[];
-  /** The model's state after the longest valid order. */
+  /** The model's state after the longest valid order of calls that the search found. */
   readonly state: State;
-  /** The calls that began before `blocked` returned and are not in the order, including `blocked`, by call time. */
+  /**
+   * The calls that began before the call `blocked` returned but are missing from the longest valid order. Includes
+   * `blocked`. Sorted by call time.
+   */
   readonly open: readonly number[];
 }
 
 export interface SearchOptions {
-  /** Returns the expected position of a call in the order. Calls with smaller positions are tried first. */
+  /** Returns a call's expected position in the linearization order. Calls with smaller positions are tried first. */
   readonly hint?: (call: number) => number;
   /** For tests: creates the hashed cache of visited states, for example with a weak hash that causes collisions. */
   readonly hashed?: (callCount: number) => Visited;
@@ -61,7 +66,7 @@ export function search<Input, Output, State>(
   return new Search(model, calls, ranks, new ExactVisited(calls)).run(budget);
 }
 
-/** rank[c] is the position of call c when sorted by `hint`. Calls with the same hint keep their order. */
+/** Returns the rank of each call when the calls are sorted by `hint`. Calls with equal hints keep their order. */
 function rankBy(count: number, hint: (call: number) => number): Int32Array {
   const hints = Float64Array.from({ length: count }, (_, call) => hint(call));
   const order = Int32Array.from({ length: count }, (_, call) => call);
@@ -106,7 +111,10 @@ class Search<Input, Output, State> {
     this.#toBeHeard = calls.reduce((count, call) => count + (call.heard === null ? 0 : 1), 0);
   }
 
-  /** Searches until every answered call is in the order. Unanswered calls may stay out: they may never take effect. */
+  /**
+   * Searches for a valid order that contains every answered call. Unanswered calls may be left out, because they may
+   * never have taken effect.
+   */
   run(budget: Budget): SearchResult<State> {
     let triedRank = NONE;
     while (this.#toBeHeard > 0) {
@@ -126,8 +134,8 @@ class Search<Input, Output, State> {
   }
 
   /**
-   * Returns the next call to try, or NONE: the one with the lowest rank above `triedRank` among the unplaced calls that
-   * began before any unplaced call returned.
+   * Returns the next call to try appending to the order, or NONE. The candidates are the remaining calls that began
+   * before any remaining call returned. They are tried by ascending rank, and `triedRank` is the last rank tried.
    */
   #nextCandidate(triedRank: number): number {
     const { head } = this.#timeline;

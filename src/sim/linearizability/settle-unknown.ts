@@ -1,8 +1,10 @@
 /**
- * Uses the log to settle writes with an unknown outcome (as in etcd's patch_history.go). A write that is not in the log
- * did not happen. A write in the log gets the replayed reply, and has taken effect before any later write returned.
- * Without this, the search would have to keep all such writes open to the end. Lease expirations are settled likewise:
- * those that deleted keys have a position in the log, and the others have no effect.
+ * Uses the log to resolve writes with an unknown outcome before the linearizability search (as in etcd's
+ * patch_history.go). Otherwise the search would have to try each such write at every later point of the history.
+ *
+ * A write that is not in the log is dropped. A write that is in the log gets its replayed reply, and must take effect
+ * before any later write returns. Lease expirations are resolved in the same way, but only those that deleted keys are
+ * kept.
  */
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 import { leaseEnd, livesIn } from './lease-ends.ts';
@@ -52,7 +54,8 @@ function settledEnds(
   const lives = livesIn(history);
   return ended.map(({ lease, deleted, revision, position }, number) => {
     const life = lives.get(lease);
-    // The history must mention the lease, because the replay checker has matched the puts that attached its keys.
+    // The history must mention the lease: the lease had keys, and the replay checker has already found the puts of
+    // those keys in the history.
     if (life === undefined)
       throw new Error(`keys are attached to lease ${lease}, but no write attached them`);
     const end = leaseEnd(lease, life.sinceMs, number);
@@ -64,8 +67,9 @@ function settledEnds(
 }
 
 /**
- * Gives a write with an unknown outcome the reply from the log, and as its return time the earliest return of a later
- * write. If no later write returned, the outcome stays unknown.
+ * Completes a write that has an unknown outcome but is in the log. The write gets its replayed reply. Its return time
+ * becomes the earliest return time of the writes that follow it in the log. If none of those writes returned, the
+ * outcome stays unknown.
  */
 function settledWrite(write: WriteOperation, slot: Slot, returns: ReturnsFrom): WriteOperation {
   const returnMs = returns.earliestAfter(slot.position);
@@ -77,7 +81,7 @@ function settledWrite(write: WriteOperation, slot: Slot, returns: ReturnsFrom): 
   return { ...write, operation, client, returnMs, outcome: { type: 'ok', output: slot.reply } };
 }
 
-/** Finds, for a position in the log's order, the earliest time at which a write at a later position returned. */
+/** Given a position in log order, finds the earliest return time of the writes at later positions. */
 class ReturnsFrom {
   readonly #positions: Float64Array;
   readonly #earliest: Float64Array;

@@ -1,6 +1,7 @@
 /**
- * Converts puts of tickets, whose keys end with their own revision, to ordinary puts with the full key. The revision
- * comes from the reply; if the client got no reply, only the log can supply it.
+ * A ticket is a lock waiter's key: the store appends the revision of the put to the requested key. This file converts
+ * ticket puts to ordinary puts with the full key. The revision comes from the reply. If the client got no reply, only
+ * the log can supply the revision.
  */
 import type { Operation, Reply, TxnStep } from '../../kv/contract/operation.ts';
 import { ticketDigits } from './history/fenced-lines.ts';
@@ -12,8 +13,8 @@ export function takesTicket(operation: Operation | TxnStep): boolean {
 }
 
 /**
- * Returns the operation with the full key in each ticket put, using the revision in `reply`. If the write was refused,
- * the ticket would have got the revision after the one in the reply.
+ * Converts each put of a ticket (a lock waiter's key) to an ordinary put, by appending the revision in `reply` to the
+ * key. A rejected write created no revision, so the next revision is appended instead.
  */
 export function withNumbers(operation: Operation, reply: Reply): Operation {
   if (!takesTicket(operation)) return operation;

@@ -1,11 +1,11 @@
 /**
- * Calls and returns in the order of time, as a doubly linked list. The search removes an operation when it linearizes
- * it, and puts it back when it backtracks. At equal times calls come before returns, since intervals include their
- * ends.
+ * The call and return events of a history, as a doubly linked list sorted by time. The search removes an operation's
+ * events when it linearizes the operation, and reinserts them when it backtracks. At equal times calls come before
+ * returns, so that such operations count as concurrent. With `count` operations, the events are numbered as follows:
  *
- *   event c           the call of c
- *   event count + c   its return; there is none without an answer
- *   event 2 * count   the head
+ *   c           the call of operation c
+ *   count + c   the return of operation c; not in the list if c got no answer
+ *   2 * count   the head of the list
  */
 import type { TimedCall } from './models/model.ts';
 
@@ -54,7 +54,8 @@ export class Timeline {
   }
 
   /**
-   * Undoes `lift(call)`. Calls must be put back in reverse order of removal, so that their old links are still valid.
+   * Reinserts the events that `lift(call)` removed. Calls must be reinserted in reverse order of removal, because this
+   * method relies on their old links.
    */
   putBack(call: number): void {
     if (this.#hasReturn[call] === 1) this.#relink(this.count + call);
@@ -70,7 +71,7 @@ export class Timeline {
       events.push(call);
       if (this.#hasReturn[call] === 1) events.push(this.count + call);
     }
-    // Events at the same time are ordered by their number, which is smaller for calls than for returns.
+    // Break ties by event number. Calls have lower numbers than returns, so at equal times calls come first.
     return Int32Array.from(events).toSorted((a, b) => (times[a] ?? 0) - (times[b] ?? 0) || a - b);
   }
 

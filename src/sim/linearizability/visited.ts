@@ -1,16 +1,16 @@
 /**
- * Stores which combinations (set of placed operations, state) the search has already visited: Lowe's cache. The hashed
- * form is small and fast. The exact form confirms a result of the hashed one.
+ * Lowe's cache: remembers which pairs of (set of linearized calls, model state) the search has visited. `HashedVisited`
+ * is small and fast, but can have hash collisions. `ExactVisited` has none.
  *
- * A collision of hashes can only hide a legal order. So a legal history may seem illegal, but never the reverse, and
- * only illegal results need to be confirmed.
+ * A collision can only make the search skip a valid order. So a legal history may seem illegal, but never the reverse.
+ * The search therefore uses the hashed cache first, and confirms an illegal result with the exact cache.
  */
 import type { TimedCall } from './models/model.ts';
 
 export interface Visited {
   /** Adds the call to the current set of linearized calls, or removes it if it is in the set. */
   toggle(call: number): void;
-  /** Marks the current set of calls with this state number as visited. Returns false if it was visited before. */
+  /** Marks the pair (current set of linearized calls, model state id) as visited. Returns false if it already was. */
   add(state: number): boolean;
 }
 
@@ -18,11 +18,17 @@ const HASHES = 3;
 const SLOT = HASHES + 1;
 const FIRST_SLOTS = 1 << 10;
 
-/** Identifies a set of calls by a 96-bit Zobrist hash, so that adding or removing a call costs only three XORs. */
+/**
+ * A visited-state cache that identifies a set of calls by a 96-bit Zobrist hash. Adding or removing a call costs only
+ * three XORs.
+ */
 export class HashedVisited implements Visited {
   readonly #random: Int32Array;
   readonly #hash = new Int32Array(HASHES);
-  /** A hash table with open addressing. A slot has three hash words and the state number plus one, or 0 if free. */
+  /**
+   * A hash table with open addressing. Each slot has four words: the 96-bit hash, then the model state id plus one. A 0
+   * in the last word marks a free slot.
+   */
   #table = new Int32Array(FIRST_SLOTS * SLOT);
   #slots = FIRST_SLOTS;
   #used = 0;
@@ -84,9 +90,11 @@ export class HashedVisited implements Visited {
 }
 
 /**
- * A collision-free visited set that stores each combination as text. All answered calls before the first unplaced one
- * are placed, and after it only overlapping calls can be. So a short text is enough: first unplaced call | placed calls
- * after it | placed calls without an answer | state.
+ * A collision-free visited-state cache that stores each (set of linearized calls, model state) as a string. The string
+ * is short, because it need not list every call. Let f be the earliest answered call that is not linearized yet. All
+ * answered calls before f are linearized, and a later call can be linearized only if it overlaps f. So the string is:
+ *
+ *   f | linearized calls after f | linearized calls without an answer | state
  */
 export class ExactVisited implements Visited {
   readonly #calls: readonly TimedCall<unknown, unknown>[];
@@ -129,7 +137,10 @@ export class ExactVisited implements Visited {
     return true;
   }
 
-  /** Lists the placed calls after the first unplaced call. Only calls that began before it returned can be placed. */
+  /**
+   * Lists the linearized calls that come after `#first`, the earliest call that is not linearized yet. The loop stops
+   * at the return time of `#first`, because a call that began later cannot be linearized before it.
+   */
   #beyond(): string {
     const endMs = this.#calls[this.#order[this.#first] ?? -1]?.returnMs ?? -Infinity;
     const placed: number[] = [];

@@ -1,10 +1,11 @@
 /**
- * Checks that a history is well-formed. A malformed history says nothing about the store, so it is refused. One
- * assumption cannot be checked here: that the store was empty at the start.
+ * Checks that a history (the recorded client operations) is well-formed. The linearizability checkers reject a
+ * malformed history, because it proves nothing about the store. They also assume that the store was empty at the start,
+ * but that cannot be checked here.
  */
 import type { ClientOperation, History } from './history.ts';
 
-/** The history itself is wrong, not the store: its recorder has a bug, or a file was damaged. */
+/** The recorded history is invalid: its recorder has a bug, or its file is damaged. The store is not at fault. */
 export class MalformedHistory extends Error {
   override readonly name = 'MalformedHistory';
 }

@@ -1,4 +1,4 @@
-/** Describes operations for reports. */
+/** Formats client operations and their results as text for the reports of the linearizability checkers. */
 import type {
   Bytes,
   Condition,

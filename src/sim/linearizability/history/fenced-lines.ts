@@ -1,14 +1,20 @@
 /**
- * Determines the lines (locks) whose fencing token a write needs. The responsible line changes only where a fenced
- * prefix begins or ends, so a key range is checked only at those boundaries and at its own start.
+ * Determines which locks guard a range of keys. A key prefix can be fenced by a lock: writes under the prefix then need
+ * that lock's fencing token. The code calls a lock a `line` and identifies it by the key prefix of its wait queue.
+ *
+ * The guarding lock can change only where a fenced prefix begins or ends. So it is enough to look up the start of the
+ * range and the prefix boundaries inside the range.
  */
 
-/** Maps each fenced prefix to the line (lock) whose token writes under that prefix need. */
+/** Maps each fenced key prefix to a lock. Writes under the prefix must carry the fencing token of that lock. */
 export type Fences = ReadonlyMap<string, string>;
 
 export const NO_FENCES: Fences = new Map();
 
-/** Returns the lines that fence any key in [start, end). An `end` of null means that the range has no upper bound. */
+/**
+ * Returns the locks whose fencing token is needed to write some key in [start, end). An `end` of null means that the
+ * range has no upper bound.
+ */
 export function linesOver(fences: Fences, start: string, end: string | null): ReadonlySet<string> {
   const edges = [start, ...[...fences.keys()].flatMap((prefix) => [prefix, behind(prefix) ?? []].flat())];
   const within = edges.filter((edge) => edge >= start && (end === null || edge < end));
@@ -28,7 +34,7 @@ export function behind(prefix: string): string | null {
   return last < 0 ? null : kept.slice(0, last) + String.fromCharCode(kept.charCodeAt(last) + 1);
 }
 
-/** Returns the suffix of the key of a ticket that is created at this revision: the revision as 16 digits. */
+/** Formats a revision as 16 digits. The store appends them to the key of a ticket (a lock waiter's key). */
 export function ticketDigits(revision: number): string {
   return revision.toString().padStart(16, '0');
 }

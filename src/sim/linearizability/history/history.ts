@@ -1,15 +1,17 @@
 /**
- * What clients saw: each operation with the time before it was sent and the time after its answer, all by one clock.
- * The checkers judge this, whether it was recorded in the simulator, in containers or by another program (README.md
- * describes the JSON lines).
+ * A history is the list of operations that clients performed, and the input of the linearizability checkers. Each
+ * operation has a call time, taken before sending, and a return time, taken after the answer. All times come from one
+ * clock. The simulator, the container tests or any other program can record a history
+ * (docs/linearizability-checkers.md).
  *
- * A new kind of operation is a new variant of the union. The compiler then shows where the checkers must handle it.
+ * To add a kind of operation, add a variant to its union type. The compiler then shows where the checkers must handle
+ * the new variant.
  */
 import type { Operation, Query, QueryResult, Reply, Revision } from '../../../kv/contract/operation.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { Request } from '../../../kv/contract/request.ts';
 
-/** The lease id that means "none": in a record, the key has no lease; in a grant, the cluster chooses the id. */
+/** The lease id that means "no lease". In a lease grant, it asks the cluster to choose the id. */
 export const NO_LEASE = 0n;
 
 export type History = readonly ClientOperation[];
@@ -18,16 +20,16 @@ export type ClientOperation = WriteOperation | ReadOperation;
 
 export interface Interval {
   /**
-   * The name of the logical client, which has one open operation at a time. A program with several concurrent
-   * operations is recorded as several clients.
+   * The name of the logical client. A logical client has at most one operation in progress, so a program with several
+   * concurrent operations is recorded as several clients.
    */
   readonly client: string;
   /** The id of the operation, unique in the history. */
   readonly callId: number;
   readonly callMs: number;
   /**
-   * When the answer arrived; Infinity if and only if the outcome is unknown. Intervals include their ends, so two
-   * intervals that touch count as concurrent.
+   * When the answer arrived; Infinity if and only if the outcome is unknown. An operation that is called exactly at
+   * this time counts as concurrent with this operation.
    */
   readonly returnMs: number;
 }
@@ -36,7 +38,8 @@ export interface WriteOperation extends Interval {
   readonly type: 'write';
   readonly operation: Operation;
   /**
-   * If the state machine refuses an operation (CONFLICT, NOT_A_COUNTER, …), the outcome is `ok` with a `failure` reply.
+   * The result of the write. A rejection by the state machine (CONFLICT, NOT_A_COUNTER, …) is recorded as the outcome
+   * `ok` with a `failure` reply.
    */
   readonly outcome: Outcome<Reply>;
 }
@@ -53,7 +56,9 @@ export interface ReadOperation extends Interval {
 
 export type Outcome<Output> =
   | { readonly type: 'ok'; readonly output: Output }
-  /** The operation was certainly not applied: it was refused before the log, or its error guarantees that. */
+  /**
+   * The operation was certainly not applied: it never reached the log, or its error guarantees that it had no effect.
+   */
   | { readonly type: 'failed' }
   /**
    * The operation timed out, was disconnected, or failed with an error that does not say whether it was applied. It may
@@ -70,12 +75,12 @@ export interface Answer {
 }
 
 /**
- * Stands for a revision or version that was not recorded, and that the checkers ignore. Real ones are never 0 (an empty
- * store is at revision 1, a new record at version 1).
+ * The placeholder for a revision or version that was not recorded. The checkers do not compare such a value. Real
+ * values are never 0: an empty store is at revision 1, and a new record is at version 1.
  */
 export const UNSTATED = 0;
 
-/** A committed command entry, as wire/envelope decodes it. Entries without requests may be left out. */
+/** A committed log entry with its decoded requests. A `CommittedLog` may omit entries that have no requests. */
 export interface CommittedEntry {
   readonly index: number;
   readonly term: number;

@@ -1,6 +1,6 @@
 /**
- * Reads and writes a history as JSON lines: one operation on each line, with the fields of history.ts. README.md has
- * examples. Other programs may leave out fields that have a default in json-tables.ts.
+ * Reads and writes a history of client operations as JSON Lines, one operation on each line. The fields are those of
+ * history.ts; a field that has a default in json-tables.ts may be omitted. See docs/linearizability-checkers.md.
  */
 import { READ_LEVELS } from '../../../wire/messages/read-level.ts';
 import { MalformedHistory } from './assumptions.ts';

@@ -1,10 +1,11 @@
 /**
- * An encoder and decoder for the JSON form of a type. Decoding refuses a value of the wrong form and names its path.
- * Bytes are a string if they are UTF-8, otherwise `{"base64": …}`. 64-bit numbers are strings of digits.
+ * A JSON codec for the type `T`. Decoding rejects invalid JSON values with an error that names the field's path. Bytes
+ * are encoded as a string if they are valid UTF-8, and otherwise as `{"base64": …}`. 64-bit numbers are encoded as
+ * strings of digits.
  */
 export interface JsonShape<T> {
   readonly encode: (value: T) => unknown;
-  /** Converts parsed JSON to the type. Throws Unshapely, naming `path`, if the JSON has the wrong form. */
+  /** Converts parsed JSON to a `T`. If the JSON does not match, throws an `Unshapely` error that names `path`. */
   readonly decode: (json: unknown, path: string) => T;
 }
 
@@ -31,7 +32,7 @@ export const text: JsonShape<string> = {
   decode: (json, path) => (typeof json === 'string' ? json : refuse(path, 'a string')),
 };
 
-/** The form of an operation's return time. Infinity is written as null, because JSON cannot represent it. */
+/** The JSON codec for an operation's return time. Infinity is written as null, because JSON cannot represent it. */
 export const endMs: JsonShape<number> = {
   encode: (value) => (value === Infinity ? null : value),
   decode: (json, path) => (json === null ? Infinity : number.decode(json, path)),
@@ -79,7 +80,7 @@ export function list<T>(shape: JsonShape<T>): JsonShape<readonly T[]> {
   };
 }
 
-/** Defers building a shape until it is used, so that a recursive type can refer to its own shape. */
+/** Defers building a JSON codec until it is used, so that the codec of a recursive type can refer to itself. */
 export function lazy<T>(shape: () => JsonShape<T>): JsonShape<T> {
   return {
     encode: (value) => shape().encode(value),
@@ -87,7 +88,7 @@ export function lazy<T>(shape: () => JsonShape<T>): JsonShape<T> {
   };
 }
 
-/** Returns the shape of a field that may be missing, and is then decoded as undefined. */
+/** Returns the JSON codec for an optional field. A missing field is decoded as undefined. */
 export function optional<T>(shape: JsonShape<T>): JsonShape<T | undefined> {
   return {
     encode: (value) => (value === undefined ? undefined : shape.encode(value)),
@@ -95,7 +96,7 @@ export function optional<T>(shape: JsonShape<T>): JsonShape<T | undefined> {
   };
 }
 
-/** Returns the shape of a field that may be missing, and is then decoded as `missing`. */
+/** Returns the JSON codec for a field with a default. A missing field is decoded as the value `missing`. */
 export function withDefault<T>(shape: JsonShape<T>, missing: T): JsonShape<T> {
   return {
     encode: shape.encode,
@@ -125,7 +126,7 @@ type Cases<D extends string, U extends Tagged<D>> = {
   readonly [K in U[D]]: JsonFields<Omit<Extract<U, Readonly<Record<D, K>>>, D>>;
 };
 
-/** Returns the shape of a discriminated union whose tag is the field named `by`. */
+/** Returns the JSON codec for a discriminated union. `by` is the name of the discriminant field. */
 export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases<D, U>): JsonShape<U> {
   const kinds = new Map(Object.entries<object>(cases).map(([kind, fields]) => [kind, columnsOf(fields)]));
   return {

@@ -1,4 +1,4 @@
-/** The JSON forms of operations and answers. Operations on sessions have no JSON form yet. */
+/** The JSON codecs for the operations and answers in a history. Session operations are not supported yet. */
 import type {
   Compare,
   Condition,
@@ -101,7 +101,7 @@ const valueOfPut: JsonShape<PutOperation['value']> = {
   decode: bytes.decode,
 };
 
-/** The JSON form of a put's lease: a string of digits, `"keep"`, or a missing field. */
+/** The JSON codec for a put's lease: the lease id as a string of digits, `"keep"`, or a missing field. */
 const leaseOfPut: JsonShape<PutOperation['lease']> = {
   encode: (value) => (value === undefined || value === 'keep' ? value : bigint.encode(value)),
   decode: (json, path) => (json === undefined || json === 'keep' ? json : bigint.decode(json, path)),

@@ -1,4 +1,4 @@
-/** The history contains an operation that the checkers do not support. They refuse to judge it. */
+/** Thrown if a history contains an operation that the linearizability checkers do not support. */
 export class NotModelled extends Error {
   override readonly name = 'NotModelled';
 }

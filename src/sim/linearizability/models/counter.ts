@@ -1,5 +1,6 @@
 /**
- * A model of a counter that can be added to and read. The output is the resulting value; null if it was not recorded.
+ * A sequential model of a counter for the linearizability search. The operations are add and read. The output of both
+ * is the counter's resulting value, or null if it was not recorded.
  */
 import type { Model } from './model.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Converts operations of a history for the keyspace model, which numbers the judged keys. Operations that neither read
- * nor change the current state (a read of an earlier revision, a compaction) have no such form.
+ * Converts recorded client operations to calls of the keyspace model, which refers to keys by index. Reads of earlier
+ * revisions and compactions are not converted, because they neither read nor change the current state.
  */
 import type {
   Compare,
@@ -28,8 +28,8 @@ import type { Shown } from './record.ts';
 const FOREIGN: KeyspaceOutput = { type: 'foreign' };
 
 /**
- * Converts an operation to a call of the keyspace model; null if the model does not judge it. `keys` must be sorted and
- * contain every key of the operation.
+ * Converts a recorded operation to a call of the keyspace model. Returns null for a compaction or a read of an earlier
+ * revision, which the model does not check. `keys` must be sorted and contain every key of the operation.
  */
 export function keyspaceCall(
   operation: ClientOperation,

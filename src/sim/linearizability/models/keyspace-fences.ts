@@ -1,6 +1,7 @@
 /**
- * Models which writes the fences permit. The current token of a line is the create revision of its first key. If the
- * model does not know that revision yet, it learns it from the answer.
+ * Models the fencing-token checks on writes. A lock (`line` in the code) is a queue of keys under one prefix. Its
+ * current fencing token is the create revision of the first key. If the model does not know that revision yet, it
+ * infers the revision from the answer to the write.
  */
 import type { Revision } from '../../../kv/contract/operation.ts';
 import { behind, linesOver } from '../history/fenced-lines.ts';
@@ -15,7 +16,8 @@ export type FencedInput = Extract<KeyspaceInput, { readonly fence: unknown }>;
 type FenceInput = Extract<KeyspaceInput, { type: 'fenceSet' | 'fenceRemove' }>;
 
 /**
- * Assumes that the fences let the write pass. Returns the state with what that reveals, or null if it is impossible.
+ * Checks that the write can have passed its fencing-token checks. Returns null if it cannot. Otherwise returns the
+ * state, updated with the create revision that the accepted token implies.
  */
 export function passing(
   keys: readonly string[],
@@ -28,8 +30,8 @@ export function passing(
 }
 
 /**
- * Assumes that the write was refused with FENCED, naming `current` as the valid token. Returns the state with what that
- * reveals, or null if such a refusal is impossible.
+ * Checks that the write can have been rejected with a FENCED error that names `current` as the valid token. Returns
+ * null if it cannot. Otherwise returns the state, updated with the create revisions that the error implies.
  */
 export function barring(
   keys: readonly string[],
@@ -46,7 +48,7 @@ export function barring(
   return held === null || missing === null ? null : thatHolds(keys, held, missing, current);
 }
 
-/** Returns the first line that fences one of the write's keys and for which the write carries no token, or null. */
+/** Returns the first lock whose fencing token the write needs but does not carry; null if there is no such lock. */
 function lineMissing(keys: readonly string[], fences: Fences, input: FencedInput): string | null {
   if (fences.size === 0) return null;
   const { start, end } =
@@ -56,9 +58,9 @@ function lineMissing(keys: readonly string[], fences: Fences, input: FencedInput
 }
 
 /**
- * Checks that `token` can be the current fencing token of the lock whose keys have the prefix `line`. That token is the
- * create revision of the first such key; null means that there is no such key. Returns the state with this create
- * revision recorded, or null if the state contradicts it.
+ * Checks that `token` can be the current fencing token of the lock whose keys have the prefix `line`. The current token
+ * is the create revision of the lock's first key, or null if the lock has no keys. Returns the state with that create
+ * revision filled in, or null if the state contradicts `token`.
  */
 function thatHolds(
   keys: readonly string[],
@@ -83,7 +85,9 @@ export function answeredFence(
   return withFence(state, input);
 }
 
-/** Returns the state after setting or removing a fence without a known answer; null if that changes nothing. */
+/**
+ * Applies a `fenceSet` or `fenceRemove` whose outcome is unknown. Returns the new state, or null if nothing changes.
+ */
 export function unheardFence(state: KeyspaceState, input: FenceInput): KeyspaceState | null {
   const isSame =
     input.type === 'fenceSet'

@@ -1,8 +1,8 @@
-/** The inputs and outputs of the keyspace model. A key is given by its index in the sorted keys, a lease by its id. */
+/** The input and output types of the keyspace model. They refer to a key by its index in the sorted list of keys. */
 import type { Compare, Condition, Operand, Revision } from '../../../kv/contract/operation.ts';
 import type { Shown } from './record.ts';
 
-/** The fence that a write carries: the key prefix of a line, as text, and a token. null if the write has no fence. */
+/** The fencing token that a write carries, with the key prefix of its lock (`line`). null if it carries no token. */
 export type FenceChoice = { readonly line: string; readonly token: Revision } | null;
 
 export type KeyspaceInput =
@@ -16,7 +16,10 @@ export type KeyspaceInput =
       readonly lease: bigint | 'keep';
       readonly fence: FenceChoice;
     }
-  /** Deletes the keys with indexes [from, to). `single` is true if one key was named; only then can conditions hold. */
+  /**
+   * Deletes the keys with indexes [from, to). `single` is true if the request named one key rather than a range. A
+   * range delete with `conditions` always fails.
+   */
   | {
       readonly type: 'delete';
       readonly from: number;
@@ -24,7 +27,9 @@ export type KeyspaceInput =
       readonly single: boolean;
       readonly conditions: readonly Condition[];
       readonly returnPrevious: boolean;
-      /** The deleted range as key texts, for checking fences. An `end` of null means no upper bound. */
+      /**
+       * The deleted key range as strings, to find the fencing tokens it needs. An `end` of null means no upper bound.
+       */
       readonly range: { readonly start: string; readonly end: string | null };
       readonly fence: FenceChoice;
     }
@@ -41,7 +46,7 @@ export type KeyspaceInput =
       readonly type: 'scan';
       readonly from: number;
       readonly to: number;
-      /** The most records to return; 0 means that only the node's own page limit applies. */
+      /** The maximum number of records to return; 0 means that only the node's own page limit applies. */
       readonly limit: number;
       readonly reverse: boolean;
       readonly keysOnly: boolean;
@@ -52,8 +57,8 @@ export type KeyspaceInput =
   | { readonly type: 'leaseRenew'; readonly leases: readonly bigint[] }
   | { readonly type: 'leaseRevoke'; readonly lease: bigint }
   /**
-   * A read of an earlier revision in a transaction. It is not judged, because the model does not know the order of
-   * revisions.
+   * A transaction step that reads an earlier revision. The model accepts any result, because it does not know the order
+   * of revisions.
    */
   | { readonly type: 'past' }
   | {
@@ -109,5 +114,5 @@ export type KeyspaceOutput =
   | { readonly type: 'past' }
   /** A read of an earlier revision was refused, because that revision is compacted or in the future. */
   | { readonly type: 'unreadable' }
-  /** An answer that the model never accepts: the reply to an unmodelled operation, or an unmodelled failure. */
+  /** An answer that the model does not support, such as a session reply. The model treats it as impossible. */
   | { readonly type: 'foreign' };

@@ -1,4 +1,4 @@
-/** Models operations on leases. The model judges whether a lease exists, but not when it should expire. */
+/** Models lease operations. The model checks whether a lease exists, but not when it should expire. */
 import { hangingOn, isThere, thatHasNo, withEnded, withGranted } from './keyspace-state.ts';
 import type { KeyspaceState } from './keyspace-state.ts';
 import type { KeyspaceInput, KeyspaceOutput } from './keyspace-forms.ts';
@@ -49,7 +49,10 @@ function answeredRenew(
   return after;
 }
 
-/** Returns the state after a lease operation without a known answer; null if no client could see any change. */
+/**
+ * Applies a lease operation whose outcome is unknown. Returns the new state, or null if the operation makes no change
+ * that a client could observe.
+ */
 export function unheardLease(state: KeyspaceState, input: LeaseInput): KeyspaceState | null {
   switch (input.type) {
     case 'leaseGrant':

@@ -1,9 +1,9 @@
 /**
- * The state of the keyspace model: some keys of the store, their leases and the fences. A state is immutable; each
- * operation creates a new one.
+ * The state of the keyspace model: a group of keys, their leases, and the prefixes that require a fencing token. A
+ * state is immutable; each operation creates a new state.
  *
- * The end of a lease without keys has no visible effect, so the model marks such a lease as ended only when an answer
- * shows it. Only the end of a lease that deletes keys has a place in the order of operations.
+ * The expiry of a lease without keys changes no key. So the search does not order such an expiry among the operations;
+ * the model marks the lease as gone only when an answer shows that it is gone.
  */
 import { NO_FENCES } from '../history/fenced-lines.ts';
 import type { Fences } from '../history/fenced-lines.ts';
@@ -13,19 +13,25 @@ import { ABSENT, leaseOf } from './record.ts';
 import type { KeyState } from './record.ts';
 
 export interface KeyspaceState {
-  /** The state of each judged key, in the sorted order of the keys. */
+  /** The state of each key in the model, sorted by key. */
   readonly keys: readonly KeyState[];
   readonly leases: Leases;
   readonly fences: Fences;
 }
 
-/** Which leases do not exist. `bits` gives each lease a bit, and `gone` is the bit set, so equal sets print equally. */
+/**
+ * Tracks which leases exist. `bits` assigns one bit to each lease id, and `gone` has the bits of the leases that do not
+ * exist. A bit mask is used because equal sets then have the same string form.
+ */
 interface Leases {
   readonly bits: ReadonlyMap<bigint, bigint>;
   readonly gone: bigint;
 }
 
-/** A lease, and whether the history contains its grant. Before its grant a lease does not exist. */
+/**
+ * A lease id that occurs in the history. If `granted` is true, the history contains the grant, so the lease does not
+ * exist initially. Otherwise the lease exists from the start.
+ */
 export interface KnownLease {
   readonly id: bigint;
   readonly granted: boolean;
@@ -85,7 +91,10 @@ export function withGranted(state: KeyspaceState, lease: bigint): KeyspaceState 
   return { ...state, leases: { ...leases, gone: leases.gone & ~bitOf(leases, lease) } };
 }
 
-/** Assumes that the lease does not exist. Returns the state with the lease ended; null if keys are still attached. */
+/**
+ * Applies an answer that says that the lease does not exist. Returns the state with the lease marked as gone, or null
+ * (a contradiction) if keys are still attached to the lease.
+ */
 export function thatHasNo(state: KeyspaceState, lease: bigint): KeyspaceState | null {
   if (!isThere(state, lease)) return state;
   return hangingOn(state, lease) > 0 ? null : withEnded(state, lease);

@@ -2,9 +2,9 @@
  * Models transactions for the linearizability checker.
  *
  * The model does not always know a key's revision, so it cannot always evaluate a condition on that revision. If the
- * client got an answer, the model takes the branch that the answer names. If not, it assumes that the condition held.
- * The checker also tries the case that an unanswered transaction never ran, and that covers a failed condition, unless
- * the `otherwise` branch writes.
+ * client got an answer, the model takes the branch that the answer names. Without an answer, the model assumes that the
+ * condition held. The search also tries the case that an unanswered transaction never ran. That case is equivalent to a
+ * failed condition, provided that the `otherwise` branch does not write.
  */
 import type { Compare, Revision } from '../../../kv/contract/operation.ts';
 import { UNSTATED } from '../history/history.ts';
@@ -23,7 +23,7 @@ type FailedOutput = Extract<KeyspaceOutput, { type: 'txnFailed' }>;
 export interface Steps {
   answered(state: KeyspaceState, input: KeyspaceInput, output: KeyspaceOutput): KeyspaceState | null;
   unheard(state: KeyspaceState, input: KeyspaceInput): KeyspaceState | null;
-  /** Whether a fence refuses the write, which makes the whole transaction fail. */
+  /** Whether the write fails its fencing-token check, which makes the whole transaction fail. */
   isBarred(state: KeyspaceState, input: KeyspaceInput): boolean;
 }
 
@@ -40,8 +40,9 @@ export function answeredTxn(
 }
 
 /**
- * Checks that the branches named in the answer are possible, also in nested transactions, whose conditions see the
- * state before any step. Returns the state with what the conditions reveal, or null.
+ * Checks that the transaction and its nested transactions can have taken the branches that the answer names. All
+ * conditions see the state before the first step. Returns that state, updated with any revisions that the conditions
+ * imply, or null if a branch is impossible.
  */
 function choose(state: KeyspaceState, input: TxnInput, output: TxnOutput): KeyspaceState | null {
   let after = held(state, input.when, output.succeeded);
@@ -84,15 +85,15 @@ function perform(
   return after;
 }
 
-/** Whether a step's result has the transaction's revision, which all changes of a transaction must share. */
+/** Whether a step's result reports the transaction's revision, as every change in a transaction must. */
 function bears(output: KeyspaceOutput, revision: Revision): boolean {
   if (output.type !== 'put' && output.type !== 'increment') return true;
   return output.revision === UNSTATED || revision === UNSTATED || output.revision === revision;
 }
 
 /**
- * Checks a TXN_FAILED answer: the step at `at` must be able to fail in this way after the steps before it. Returns the
- * state without the transaction's changes, or null if the failure is impossible.
+ * Checks a TXN_FAILED answer. After the earlier steps have run, the step at the path `at` must be able to fail with
+ * `cause`. Returns the state without the transaction's changes, or null if the failure is impossible.
  */
 function refusedTxn(
   state: KeyspaceState,
@@ -100,7 +101,7 @@ function refusedTxn(
   { at, cause }: FailedOutput,
   steps: Steps,
 ): KeyspaceState | null {
-  // Accept DUPLICATE_KEY (a key is written twice) without a check here, because the replay checker verifies it.
+  // Accept DUPLICATE_KEY (the transaction writes a key twice) unchecked. The log-replay checker verifies this error.
   if (cause.type === 'duplicate') return state;
   const path = [...at.matchAll(/(do|otherwise)\[(\d+)\]/gu)];
   let met: KeyspaceState = state;
@@ -128,15 +129,18 @@ export function unheardTxn(state: KeyspaceState, input: TxnInput, steps: Steps):
   let after = known;
   for (const change of changes) {
     const next = steps.unheard(after, change);
-    // A null result for a put, or for a fenced write, means that the step is refused. Then the whole transaction fails
-    // and changes nothing.
+    // `next` is null if the step fails or changes nothing. For a put, or for a write that fails its fencing-token
+    // check, null always means failure. The whole transaction then fails and has no effect.
     if (next === null && (change.type === 'put' || steps.isBarred(after, change))) return null;
     after = next ?? after;
   }
   return after === known ? null : after;
 }
 
-/** Adds the executed steps to `changes`, in order. Returns the state with what the conditions reveal. */
+/**
+ * Selects the branches of an unanswered transaction and appends their steps to `changes`, in order. Returns the state,
+ * updated with any revisions that the conditions imply.
+ */
 function plan(state: KeyspaceState, input: TxnInput, changes: KeyspaceInput[]): KeyspaceState {
   const succeeded = input.when.every((compare) => holds(state, compare) !== false);
   let after = succeeded ? input.when.reduce(learn, state) : state;
@@ -199,7 +203,10 @@ function accepts<T extends string | number | bigint>(
   }
 }
 
-/** Returns the state with what a true comparison reveals: `modRevision = n` fills in revisions that were unknown. */
+/**
+ * Updates the state with a comparison that is known to be true. Only `modRevision = n` adds information: it fills in
+ * the revision of keys whose revision was unknown.
+ */
 function learn(state: KeyspaceState, { from, to, operator, operand }: CompareInput): KeyspaceState {
   if (operator !== '=' || operand.type !== 'modRevision') return state;
   const keys = state.keys.map((key, place) => {

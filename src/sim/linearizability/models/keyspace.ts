@@ -1,8 +1,8 @@
 /**
- * A model of some keys of the store. Keys that are only used alone are judged one by one; keys that a scan, a getMany
- * or a range delete connects are judged together.
+ * A sequential model of a group of the store's keys, for the linearizability search. Keys are in one group if an
+ * operation such as a scan, a getMany or a range delete uses them together (partition.ts).
  *
- * See keyspace-state.ts for the state, and record.ts for what is known of revisions.
+ * keyspace-state.ts defines the model's state. record.ts explains how the model learns revisions from answers.
  */
 import type { Model } from './model.ts';
 import { counterOf, fitsCounter } from './counter-text.ts';
@@ -35,7 +35,7 @@ type IncrementInput = Extract<KeyspaceInput, { type: 'increment' }>;
 type ScanInput = Extract<KeyspaceInput, { type: 'scan' }>;
 type PageOutput = Extract<KeyspaceOutput, { type: 'page' }>;
 
-/** Returns the model of the given sorted keys. `leases` must list every lease that the judged operations mention. */
+/** Returns the model for the given sorted keys. `leases` must list every lease that the checked operations mention. */
 export function keyspaceModel(
   keys: readonly string[],
   leases: readonly KnownLease[] = [],
@@ -114,8 +114,8 @@ function leaseWanted({ lease }: PutInput, before: KeyState): bigint {
 }
 
 /**
- * Checks a CONFLICT answer: its record must match the key's state, and the conditions must be able to fail on it.
- * Returns the state with what the record reveals, or null.
+ * Checks a CONFLICT answer. The record in the answer (`current`) must match the key's state, and the write's conditions
+ * must be able to fail. Returns the state, updated with the record's revisions, or null if the answer is impossible.
  */
 function refused(
   state: KeyspaceState,
@@ -135,7 +135,7 @@ function answeredDelete(
 ): KeyspaceState | null {
   const { from, to, single, conditions, returnPrevious } = input;
   if (output.type === 'conflict') {
-    // A delete of a range conflicts if and only if it has conditions, because conditions hold only for single keys.
+    // Conditions apply only to single keys, so a range delete returns CONFLICT if and only if it has conditions.
     if (!single) return conditions.length > 0 ? state : null;
     return refused(state, from, conditions, output.current);
   }
@@ -184,7 +184,7 @@ function answeredScan(
   return recogniseRecords(keys, state, page, records, !keysOnly);
 }
 
-/** Returns the state after an operation without a known answer, or null if the operation changes nothing. */
+/** Applies an operation whose outcome is unknown. Returns the new state, or null if the operation changes nothing. */
 function unheard(keys: readonly string[], state: KeyspaceState, input: KeyspaceInput): KeyspaceState | null {
   switch (input.type) {
     case 'put':
@@ -240,7 +240,10 @@ function unheardIncrement(state: KeyspaceState, { key, by }: IncrementInput): Ke
   return replaced(state, key, afterPut(before, (number + by).toString(), UNSTATED, leaseOf(before)));
 }
 
-/** Matches the records of a get, one for each requested key, with the state. Returns the refined state, or null. */
+/**
+ * Checks the records that a get returned, one for each requested key, against the state. Returns the state, updated
+ * with the records' revisions, or null on a mismatch.
+ */
 function recogniseAll(
   state: KeyspaceState,
   asked: readonly number[],
@@ -256,7 +259,10 @@ function recogniseAll(
   return after;
 }
 
-/** Checks that `records` are exactly the keys at `places`, in that order. Returns the refined state, or null. */
+/**
+ * Checks that `records` match the keys with the indexes `places`, in that order. Returns the state, updated with the
+ * records' revisions, or null on a mismatch.
+ */
 function recogniseRecords(
   keys: readonly string[],
   state: KeyspaceState,

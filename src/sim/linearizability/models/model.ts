@@ -1,17 +1,20 @@
 /**
- * A sequential object as the search uses it. Everything must be deterministic. If an object has a choice, for example
- * when a lease ends, its state must be the set of all possibilities.
+ * The sequential specification of an object, against which the linearizability search checks a history. All methods
+ * must be deterministic. To model a non-deterministic object, make the state the set of all states that the object
+ * could be in.
  */
 export interface Model<Input, Output, State> {
   readonly initial: State;
 
-  /** Returns the state after `input` has returned `output`, or null if that is impossible. */
+  /**
+   * Applies the operation `input`, which returned `output`. Returns the new state, or null if it cannot return that.
+   */
   answered(state: State, input: Input, output: Output): State | null;
 
-  /** Returns the state after `input` without a known answer, or null if it changes nothing. */
+  /** Applies the operation `input`, whose outcome is unknown. Returns the new state, or null if nothing changes. */
   unheard(state: State, input: Input): State | null;
 
-  /** Returns a value that is equal for two states only if the states are equal. The search's cache is keyed by it. */
+  /** Returns the state's key in the search's cache of visited states. Different states must have different keys. */
   identity(state: State): string | number;
 
   /** Returns the state as human-readable text, for reports. */
@@ -19,7 +22,8 @@ export interface Model<Input, Output, State> {
 }
 
 /**
- * An operation as the search uses it. One without a known answer may take effect at any time after its call, or never.
+ * One operation in the input of the linearizability search. If it got no answer (`heard` is null), it may take effect
+ * at any time after `callMs`, or never.
  */
 export interface TimedCall<Input, Output> {
   readonly callMs: number;

@@ -1,7 +1,7 @@
 /**
- * What the search knows about one key. The search does not rely on the order of revisions; it treats a revision only as
- * the label of a change. A revision becomes known from the answer of the write or from the first read, and must be the
- * same in all later answers.
+ * The state of one key in the linearizability search. The search does not rely on the order of revisions; it treats a
+ * revision only as the label of a change. It learns a revision from the answer to the write or, failing that, from the
+ * first read. All later answers must report the same revision.
  *
  *   put answered with revision 7   modified 7, created 7, version 1
  *   put without an answer          modified ?, created 7, version 2
@@ -24,7 +24,7 @@ export interface Present {
   readonly value: string;
   /** The number of puts since the key was created. Always known, because the store was empty at the start. */
   readonly version: number;
-  /** The key's create revision; UNSTATED until an answer reveals it. */
+  /** The key's create revision; `UNSTATED` (unknown) until an answer reports it. */
   readonly created: Revision;
   readonly modified: Revision;
   /** The lease that the key is attached to; NO_LEASE if it has none. */
@@ -67,7 +67,8 @@ export function afterPut(before: KeyState, value: string, modified: Revision, le
 }
 
 /**
- * Matches a record in an answer with the key's state. Returns the state with any revisions learnt; null on a mismatch.
+ * Checks a record in an answer against the key's state. Returns null on a mismatch. Otherwise returns the state, with
+ * any unknown revisions filled in from the record.
  */
 export function recognise(state: KeyState, answer: Shown | null, withValue = true): KeyState | null {
   if (answer === null || state.type === 'absent')
@@ -77,7 +78,10 @@ export function recognise(state: KeyState, answer: Shown | null, withValue = tru
   return named(state, answer.created, answer.modified);
 }
 
-/** Assumes that all conditions held. Returns the key's state with any revision learnt, or null if one cannot hold. */
+/**
+ * Checks that all conditions of a write can hold for the key. Returns null if they cannot. Otherwise returns the key's
+ * state, with an unknown revision filled in if a condition names it.
+ */
 export function thatMeets(state: KeyState, conditions: readonly Condition[]): KeyState | null {
   let met: KeyState | null = state;
   for (const condition of conditions) {
@@ -95,25 +99,26 @@ function meets(state: KeyState, condition: Condition): KeyState | null {
     case 'version':
       return state.type === 'present' && state.version === condition.version ? state : null;
     case 'revision':
-      // A condition on revision 0 never holds: no record has it. Checked here because `named` reads 0 as UNSTATED.
+      // A condition on revision 0 never holds, because no record has that revision. This needs its own check, because
+      // `named` would treat 0 as "unknown" and accept it.
       if (state.type === 'absent' || condition.modRevision === 0) return null;
       return named(state, UNSTATED, condition.modRevision);
   }
 }
 
-/** Assumes that the key was created at this revision. Returns its state with that fact, or null if it is impossible. */
+/** Returns the key's state with its create revision set to `revision`; null if that contradicts the state. */
 export function createdAt(state: KeyState, revision: Revision): KeyState | null {
   return state.type === 'absent' ? null : named(state, revision, UNSTATED);
 }
 
-/** Whether all conditions certainly hold. A condition on a revision that is still unknown is not certain. */
+/** Whether all conditions certainly hold. Returns false if a condition depends on a revision that is still unknown. */
 export function surelyMeets(state: KeyState, conditions: readonly Condition[]): boolean {
   return thatMeets(state, conditions) === state;
 }
 
 /**
- * Merges reported create and mod revisions into a key's state; returns null on a contradiction. At version 1 the two
- * revisions must be equal, so either reveals the other.
+ * Merges reported create and mod revisions into a key's state. Returns null if they contradict the state. A key at
+ * version 1 has equal create and mod revisions, so knowing one of them determines the other.
  */
 function named(state: Present, createdNow: Revision, modifiedNow: Revision): Present | null {
   let created = unify(state.created, createdNow);
@@ -130,7 +135,8 @@ function named(state: Present, createdNow: Revision, modifiedNow: Revision): Pre
 }
 
 /**
- * Merges two numbers that may be UNSTATED. Returns the known one, UNSTATED if neither is known, or null if they differ.
+ * Merges two revisions or versions, each of which may be unknown (`UNSTATED`). Returns the known value, `UNSTATED` if
+ * both are unknown, or null if both are known and differ.
  */
 function unify(known: number, told: number): number | null {
   if (told === UNSTATED) return known;

@@ -1,4 +1,7 @@
-/** Compares a client's answer with the replay. Values that were not recorded (UNSTATED) always match. */
+/**
+ * Compares the answer that a client received with the answer computed by replaying the log. A revision or version that
+ * the client did not record (`UNSTATED`) matches any value.
+ */
 import type {
   Bytes,
   Failure,
@@ -50,7 +53,8 @@ export function sameOperation(a: Operation, b: Operation): boolean {
 
 /** Returns a text that identifies the operation's content, for use as a map key. */
 export function operationName(operation: Operation): string {
-  // Read the original value through `this`, because the replacer's argument has already passed `Buffer.toJSON`.
+  // Read the original value through `this`: JSON.stringify calls `Buffer.toJSON` on a value before the replacer sees
+  // it.
   return JSON.stringify(operation, function plain(this: Readonly<Record<string, unknown>>, name: string) {
     const part = this[name];
     if (part instanceof Uint8Array) return bytesText(part);
@@ -62,7 +66,8 @@ export function operationName(operation: Operation): string {
 }
 
 /**
- * Returns the object with its fields sorted: a recorder may order optional fields differently from the log's decoder.
+ * Returns a copy of the object with its fields sorted by name. Equal operations must serialize equally, but the history
+ * and the log may have their optional fields in different orders.
  */
 function inOrder(part: object): object {
   return Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => (a < b ? -1 : 1)));
@@ -122,7 +127,8 @@ function agreeOnStep(replayed: StepResult, told: StepResult | undefined): boolea
       return agreeOnRecords(replayed.records, told.records);
     case 'past':
       if (told?.type !== 'past' || !agreeOnStep(replayed.result, told.result)) return false;
-      // Compare only whether `resume` is set, not its value: a node may resume a page after a key that does not exist.
+      // `resume` is the key after which the next page starts. Compare only whether it is set, because a node may choose
+      // a key that does not exist at the revision that was read.
       return (replayed.resume === null) === (told.resume === null);
     case 'put':
     case 'delete':
@@ -153,7 +159,10 @@ function agreeOnFailure(replayed: Failure, told: Failure): boolean {
   return replayed.code === told.code;
 }
 
-/** Whether a read's result matches the replay, which must be at the revision that the read shows. */
+/**
+ * Whether the result that a client read (`told`) matches the replayed state. The caller must have advanced `replay` to
+ * the revision that was read.
+ */
 export function agreeOnAnswer(replay: Replay, query: Query, told: QueryResult): boolean {
   switch (query.type) {
     case 'get':
@@ -174,8 +183,9 @@ export function agreeOnAnswer(replay: Replay, query: Query, told: QueryResult): 
 }
 
 /**
- * Returns the compaction floor in a transaction's COMPACTED failure, or null. The floor can change within one revision,
- * so only the answer shows which floor the read saw. floors.ts checks that this floor is possible.
+ * If a read-only transaction failed with COMPACTED, returns the oldest readable revision (`floor`) that the error
+ * reports; otherwise null. A compaction creates no revision, so only the answer shows whether the read ran before or
+ * after a compaction. floors.ts checks that the reported value is possible.
  */
 function floorTold(told: QueryResult): Revision | null {
   if (told.type !== 'failure' || told.failure.code !== 'TXN_FAILED') return null;
@@ -188,7 +198,8 @@ function agreeOnGet(replay: Replay, { keys }: GetQuery, told: QueryResult): bool
 }
 
 /**
- * Whether a page of a scan is correct. It may end early at the node's limit, but must then set `more` and not be empty.
+ * Whether a page of a scan is correct. A page may end early at the node's size limit, but it must then set `more` and
+ * contain at least one record.
  */
 function agreeOnPage(inRange: readonly KvRecord[], query: ScanQuery, told: ScanResult): boolean {
   const { count, more } = told;
@@ -197,7 +208,10 @@ function agreeOnPage(inRange: readonly KvRecord[], query: ScanQuery, told: ScanR
   return agreeOnShown((query.reverse ? inRange.toReversed() : [...inRange]).slice(0, count), query, told);
 }
 
-/** Whether a page of a scan of an earlier revision has exactly the records up to `resume`. It may be empty. */
+/**
+ * Checks one page of a scan at an earlier revision. The page must contain exactly the records up to the key `resume`,
+ * where the next page starts, or all records if `resume` is null. The page may be empty.
+ */
 function agreeOnPast(replay: Replay, query: ScanQuery, told: ScanResult, resume: Bytes | null): boolean {
   if (told.more !== (resume !== null)) return false;
   const inRange = replay.list(query.range);

@@ -1,9 +1,10 @@
 /**
- * The linearizability checker that uses the log. The committed log gives the order of all operations, the replies show
- * the position of each operation, and a replay gives the answer that each must have got. It takes O(n log n), so it can
- * check runs of any length. It does not trust the server: a reply that differs from the replay is a finding.
+ * The replay checker: checks linearizability with the help of the committed log. The log gives the order of the writes,
+ * and the revision in each answer shows where that operation belongs in this order. The checker replays the log on its
+ * own implementation of the store, and reports every answer that differs from the replayed answer. It takes O(n log n)
+ * time, so it can check long runs.
  *
- * The caller guarantees that the log is complete: from the first entry to after the last operation of the history.
+ * The caller must pass the complete log, from the first entry until after the last operation of the history.
  */
 import type { LeaseOperation } from '../../../kv/contract/operation.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
@@ -25,12 +26,15 @@ import { Findings } from './violation.ts';
 import type { Violation } from './violation.ts';
 
 export type ReplayVerdict =
-  /** The history is legal. `slots` lists the log's requests, each with the client operation that sent it. */
+  /** The history is linearizable. `slots` lists the log's requests, each with the client operation that sent it. */
   | { readonly type: 'legal'; readonly slots: readonly Slot[]; readonly leaseEnds: readonly LeaseEnd[] }
   | { readonly type: 'illegal'; readonly violations: readonly Violation[]; readonly violationCount: number };
 
 export interface ReplayOptions {
-  /** The most sessions that the cluster allows. The replay needs it to refuse the same sessions. @default 10,000 */
+  /**
+   * The cluster's session limit. The log replay needs it to reject the same sessions as the cluster did.
+   * @default 10,000
+   */
   readonly sessionsMax?: number;
 }
 
@@ -72,7 +76,10 @@ function acknowledged(history: History): AckedWrite[] {
   return acked.toSorted((a, b) => a.write.callMs - b.write.callMs);
 }
 
-/** Returns the writes and linearizable reads with their positions. Other reads guarantee no order and are left out. */
+/**
+ * Returns the writes and linearizable reads, each with its position in the order that the log defines. Weaker reads are
+ * left out, because they need not respect real-time order.
+ */
 function placedOf(slots: readonly Slot[], reads: readonly AnsweredRead[]): Placed[] {
   const placed: Placed[] = [];
   for (const { owner, position } of slots) {

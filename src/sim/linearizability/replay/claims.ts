@@ -1,6 +1,6 @@
 /**
- * Assigns each request in the log to an operation of the history. An acknowledged write belongs to the request with its
- * revision. The remaining requests can only belong to operations with an unknown outcome.
+ * Matches each request in the log with the client operation that sent it. An acknowledged write is matched by the
+ * revision in its reply. The remaining requests are matched with writes whose outcome is unknown.
  */
 import type { Operation, Reply, TxnOperation, TxnReply } from '../../../kv/contract/operation.ts';
 import { describeOperation, describeReply, describeWrite } from '../history/describe.ts';
@@ -17,7 +17,7 @@ export interface AckedWrite {
   readonly reply: Reply;
 }
 
-/** Assigns each acknowledged write to its request in the log. `acked` must be ordered by call time. */
+/** Matches each acknowledged write with its request in the log. `acked` must be ordered by call time. */
 export function claimAcknowledged(
   acked: readonly AckedWrite[],
   slots: readonly Slot[],
@@ -47,8 +47,8 @@ function claimsChange({ write, reply }: AckedWrite, change: Slot | null): boolea
 type Change = 'yes' | 'no' | 'maybe';
 
 /**
- * Returns whether the reply shows that the write created a revision. An increment by 0 gives 'maybe', because it
- * changes something only if it creates its key.
+ * Returns whether the write created a new revision, judging by its reply. Returns 'maybe' for an increment by 0, which
+ * creates a revision only if its key did not exist.
  */
 function changeIn(asked: Operation, reply: Reply): Change {
   switch (reply.type) {
@@ -111,9 +111,9 @@ function claimChange({ write, reply }: AckedWrite, slot: Slot | null, findings: 
 }
 
 /**
- * Assigns a write that created no revision to an equal request in the log, with the same revision and reply. The
- * replies must be compared, because leases, fences and the compaction floor change within a revision. Returns false if
- * there is no such request.
+ * Matches a write that created no revision with an equal request in the log that has the same revision and reply.
+ * Returns false if there is no such request. The revision alone is not enough: lease operations, fence operations and
+ * compactions create no revision, so equal requests at one revision can get different replies.
  */
 function claimQuiet({ write, reply }: AckedWrite, quiet: ReadonlyMap<string, Slot[]>): boolean {
   const equal = quiet.get(quietName(write.operation, reply)) ?? [];
@@ -125,8 +125,8 @@ function claimQuiet({ write, reply }: AckedWrite, quiet: ReadonlyMap<string, Slo
 }
 
 /**
- * Reports a write for which `claimQuiet` found no request with its reply. It runs after all other acknowledged writes
- * are assigned, so that one wrong answer causes only one finding.
+ * Reports a violation for a write that created no revision and whose reply matches no request in the log. Call this
+ * after all other acknowledged writes are matched, so that one wrong reply causes only one violation.
  */
 function refuteQuiet(
   { write, reply }: AckedWrite,
@@ -145,9 +145,10 @@ function refuteQuiet(
 }
 
 /**
- * Assigns each remaining request of the log, in order, to the earliest-called write with the same content and an
- * unknown outcome. An earlier call has more possible positions, so if any assignment respects real time, this one does.
- * A compaction that stays unassigned is taken to be the leader's own.
+ * Matches the log's unmatched requests with writes whose outcome is unknown. In log order, each request takes the
+ * earliest-called write with the same content. This greedy choice is safe, because real-time order constrains an
+ * earlier call less than a later call. A request without a match is a violation, unless a node issued it itself, such
+ * as a compaction by the leader.
  */
 export function claimUnknown(
   history: History,

@@ -1,4 +1,4 @@
-/** An independent, minimal implementation of fences and tickets, for the replay checker's replay of the log. */
+/** The replay checker's own minimal implementation of fencing tokens and of tickets (the keys of lock waiters). */
 import type { FenceOperation, Reply, Revision, WriteOperation } from '../../../kv/contract/operation.ts';
 import { linesOver, ticketDigits } from '../history/fenced-lines.ts';
 import { bytesText } from '../history/text.ts';
@@ -17,7 +17,10 @@ export class FenceReplay {
     return { type: 'fenceSet', revision };
   }
 
-  /** Returns a line (lock) whose current token the write needs but does not carry; null if the write is permitted. */
+  /**
+   * Returns the key prefix of a lock whose current fencing token the write needs but does not carry. Returns null if
+   * the write is permitted.
+   */
   lineAgainst(write: WriteOperation, tokenOf: TokenOf): string | null {
     const line = write.fence === undefined ? null : bytesText(write.fence.line);
     if (line !== null && tokenOf(line) !== write.fence?.token) return line;

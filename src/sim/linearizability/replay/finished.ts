@@ -1,4 +1,7 @@
-/** Finds, for any time, the operation with the highest position in the log's order among those that had returned. */
+/**
+ * Supports the real-time order check: of the operations that had returned by a given time, finds the one that comes
+ * last in log order.
+ */
 import type { ClientOperation } from '../history/history.ts';
 import { lowerBoundOf } from './lower-bound.ts';
 
@@ -16,7 +19,7 @@ const NOTHING: Furthest = { position: -Infinity, operation: null };
 
 export class Finished {
   readonly #returns: Float64Array;
-  /** For each entry of `#returns`, the operation with the highest position among all that had returned by then. */
+  /** `#furthest[i]` is the operation that comes last in log order among those that had returned by `#returns[i]`. */
   readonly #furthest: readonly Furthest[];
 
   constructor(placed: readonly Placed[]) {
@@ -29,7 +32,7 @@ export class Finished {
     });
   }
 
-  /** Returns the operation with the highest position among those that returned strictly before `callMs`. */
+  /** Returns the operation that comes last in log order among those that returned strictly before `callMs`. */
   before(callMs: number): Furthest {
     return this.#furthest[lowerBoundOf(this.#returns, callMs) - 1] ?? NOTHING;
   }

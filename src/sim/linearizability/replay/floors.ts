@@ -1,7 +1,7 @@
 /**
- * Checks reads of earlier revisions against the compaction floor. A compaction creates no revision, so a read served at
- * the compaction's revision may have seen the old floor or the new one. A read served at a later revision must have
- * seen the new floor.
+ * Checks reads of earlier revisions against the floor, which is the oldest revision that compaction has left readable.
+ * A compaction creates no revision. So if a compaction ran at revision r, a read served at r may have seen the old
+ * floor or the new floor. A read served at a later revision must have seen the new floor.
  */
 import type { Failure, Revision } from '../../../kv/contract/operation.ts';
 import { describeOperation } from '../history/describe.ts';
@@ -27,15 +27,14 @@ function faultOf({ read: { query }, answer }: AnsweredRead, floors: Floors): str
       ? null
       : 'the state gives no reason for this failure';
   }
-  // A successful read is valid at or above the floor, and also at the current revision, even if that is below the
-  // floor.
+  // A read may succeed if it asks for a revision that was not compacted yet. The current revision is always readable.
   if (query.type !== 'past' || query.revision >= Math.min(revision, floors.surelyAt(revision))) return null;
   return `all below revision ${floors.surelyAt(revision)} was compacted by then`;
 }
 
 /**
- * Whether a read was rightly refused: it must ask for a future revision, or for a revision below a compaction floor
- * that the log had set by then.
+ * Whether a read's failure is justified. The read must have asked for a future revision, or for a revision that a
+ * compaction in the log had already removed.
  */
 function isJustified(
   query: AnsweredRead['read']['query'],
@@ -45,7 +44,8 @@ function isJustified(
 ): boolean {
   if (query.type === 'txn') {
     if (failure.code !== 'TXN_FAILED') return false;
-    // The replay has verified which step failed and why, but it trusted the floor in the answer. Check that floor here.
+    // `compareRead` has verified which step failed and why, but it trusted the oldest readable revision (`floor`) that
+    // a COMPACTED error reports. Check here that a compaction really set that value.
     return failure.cause.code !== 'COMPACTED' || floors.wasSet(failure.cause.floor, revision);
   }
   if (query.type !== 'past') return false;
@@ -56,7 +56,10 @@ function isJustified(
 
 class Floors {
   readonly #setAt = new Map<Revision, Revision>();
-  /** The revision at which each compaction ran; `#floors` has the floor that it set. Both lists are ascending. */
+  /**
+   * Compaction i ran at revision `#revisions[i]` and made `#floors[i]` the oldest readable revision. Both lists are
+   * ascending.
+   */
   readonly #revisions: Float64Array;
   readonly #floors: readonly Revision[];
 
@@ -67,12 +70,15 @@ class Floors {
     this.#floors = set.map(({ floor }) => floor);
   }
 
-  /** Whether a compaction at or before `revision` has set exactly this floor. */
+  /** Whether a compaction that ran at or before `revision` made exactly `floor` the oldest readable revision. */
   wasSet(floor: Revision, revision: Revision): boolean {
     return (this.#setAt.get(floor) ?? Infinity) <= revision;
   }
 
-  /** Returns the floor that was set before `revision` was created, which every read at that revision must respect. */
+  /**
+   * Returns the oldest readable revision at the moment when `revision` was created. Every read served at `revision` has
+   * seen the compactions up to that moment.
+   */
   surelyAt(revision: Revision): Revision {
     return this.#floors[lowerBoundOf(this.#revisions, revision) - 1] ?? 0;
   }

@@ -1,4 +1,4 @@
-/** An independent, minimal implementation of leases for the replay. It tracks their deadlines, but not their keys. */
+/** The replay checker's own minimal implementation of leases. It tracks their deadlines, but not their keys. */
 import type { LeaseOperation } from '../../../kv/contract/operation.ts';
 import type { CommittedEntry } from '../history/history.ts';
 
@@ -9,7 +9,10 @@ interface Lease {
   deadlineMs: number;
 }
 
-/** Returns the id of a granted lease: the id in the request or, if that is 0, one derived from its place in the log. */
+/**
+ * Returns the id of a granted lease. This is the id that the client chose or, if `chosen` is 0, an id derived from the
+ * entry's log index and the request's position within the entry.
+ */
 export function grantedId(chosen: bigint, { index, ordinal }: Pick<Place, 'index' | 'ordinal'>): bigint {
   return chosen === 0n ? (BigInt(index) << 20n) + BigInt(ordinal) : chosen;
 }
@@ -31,7 +34,7 @@ export class LeaseReplay {
     return this.#leases.get(id)?.ttlMs ?? 0;
   }
 
-  /** Applies a lease operation and returns the ids of the leases that it ends. */
+  /** Applies a lease operation and returns the ids of the leases that it revokes or expires. */
   apply(operation: LeaseOperation, { index, term, ordinal }: Place): readonly bigint[] {
     switch (operation.type) {
       case 'leaseGrant': {

@@ -1,7 +1,10 @@
 import type { Operation, TxnStep } from '../../../kv/contract/operation.ts';
 import { NODE_RECORDS } from '../../../wire/keys/node-records.ts';
 
-/** Whether a node, not a client, has issued this write: a transaction that records a failover, a drill or a backup. */
+/**
+ * Whether a node, rather than a client, issued this write. Nodes write transactions to reserved keys to record
+ * failovers, failover drills and backups.
+ */
 export function isOfNode(operation: Operation): boolean {
   return operation.type === 'txn' && operation.do.length > 0 && operation.do.every(changesNodeRecord);
 }

@@ -1,4 +1,4 @@
-/** Checks answered reads: their content against the replay, their consistency level, and their revision. */
+/** Checks the reads that got an answer: their data against the replayed log, their consistency level and revision. */
 import type { Revision } from '../../../kv/contract/operation.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { MalformedHistory } from '../history/assumptions.ts';
@@ -15,7 +15,10 @@ import type { Findings } from './violation.ts';
 export interface AnsweredRead {
   readonly read: ReadOperation;
   readonly answer: Answer;
-  /** The revision whose data the answer shows: the current one, or the requested earlier one. null for a refusal. */
+  /**
+   * The revision of the returned data: the node's current revision, or the earlier revision that the read asked for.
+   * null if the read failed and so returned no data.
+   */
   readonly shown: Revision | null;
 }
 
@@ -33,14 +36,17 @@ export function answeredReads(history: History): AnsweredRead[] {
 }
 
 function shownRevision({ query }: ReadOperation, { result, revision }: Answer): Revision | null {
-  // Even a failed transaction shows the current state, because the reason for its failure depends on that state.
+  // A transaction is checked against the current revision even if it failed, because its error depends on that state.
   if (query.type === 'txn') return revision;
   if (result.type === 'failure') return null;
   if (query.type !== 'past') return revision;
   return query.filter === undefined ? query.revision : notModelled('a filter of revisions');
 }
 
-/** Adds a finding if the read's result differs from the replay, which must be at the revision that the read shows. */
+/**
+ * Reports a violation if the read's result differs from the replayed state. The caller must have advanced `replay` to
+ * the revision that was read (`shown`).
+ */
 export function compareRead(replay: Replay, { read, answer, shown }: AnsweredRead, findings: Findings): void {
   if (shown === replay.revision && agreeOnAnswer(replay, read.query, answer.result)) return;
   const message = `at revision ${shown} the log has something else: ${describeOperation(read)}`;
@@ -60,8 +66,8 @@ export function checkContract({ read, answer }: AnsweredRead, findings: Findings
 }
 
 /**
- * Checks that no read, at any level, shows the future: every write in the state that it shows was called before the
- * read returned. `last` is the last revision of the log.
+ * Checks that no read, at any consistency level, returns data from the future. Every write that the read reflects must
+ * have been called before the read returned. `last` is the last revision of the log.
  */
 export function checkFuture(
   reads: readonly AnsweredRead[],

@@ -1,6 +1,6 @@
 /**
- * Executes a transaction on the replay: first selects all branches, including nested ones, then executes the steps
- * until one fails. After a failure the caller must undo the changes.
+ * Executes a transaction in the replay checker's implementation of the store. It first selects all branches, including
+ * nested ones, and then executes the steps until one fails. After a failure the caller must undo the changes.
  */
 import type {
   Bytes,
@@ -21,19 +21,22 @@ import type {
 import { bytesText } from '../history/text.ts';
 import type { Readable } from './versions.ts';
 
-/** What a transaction needs from the replay. */
+/** The operations of the store that are needed to replay a transaction. */
 export interface TxnStore extends Readable {
   readonly revision: number;
   /** Returns a view of the state at an earlier or the current revision. */
   at(revision: number): Readable;
   apply(operation: WriteOperation): Reply;
-  /** Converts the put of a ticket to an ordinary put whose key ends with the transaction's revision. */
+  /**
+   * Converts the put of a ticket (a lock waiter's key) to an ordinary put, by appending the transaction's revision to
+   * the key. Returns other writes unchanged.
+   */
   numbered(write: WriteOperation): WriteOperation;
   /** Whether the transaction has already changed the key. */
   changed(key: Bytes): boolean;
 }
 
-/** The most records that a scan in a transaction returns. It is fixed, as in src/kv, so that all nodes reply alike. */
+/** The maximum number of records that a scan in a transaction returns. It must equal the fixed limit in src/kv. */
 const PAGE_RECORDS_MAX = 1_000;
 
 type Plan = { readonly branch: 'do' | 'otherwise'; readonly steps: readonly (TxnStep | Plan)[] };

@@ -1,6 +1,6 @@
 /**
- * A second, minimal implementation of the state machine: a map of records that executes one operation after another. It
- * shares no code with src/kv, so that it does not repeat the same mistakes.
+ * The replay checker's own minimal implementation of the state machine: a map of records that executes one operation
+ * after another. It shares no code with the real state machine (src/kv), so that the two do not share bugs.
  */
 import type {
   Condition,
@@ -29,7 +29,7 @@ import { Versions } from './versions.ts';
 
 const NO_LEASE = 0n;
 
-/** A lease that has ended, and the number of keys that were deleted with it. */
+/** A lease that was revoked or has expired, and the number of keys that were deleted with it. */
 export interface Ended {
   readonly lease: bigint;
   readonly deleted: number;
@@ -41,11 +41,14 @@ export class Replay {
   /** The oldest revision that can be read. */
   #floor = 0;
   readonly #records = new Map<string, KvRecord>();
-  /** During a transaction: the former record of each changed key, and the revision before the transaction. */
+  /**
+   * The undo data of the running transaction: the revision at its start, and the previous record of each key that it
+   * has changed. null outside a transaction.
+   */
   #transaction: { readonly start: number; readonly before: Map<string, KvRecord | null> } | null = null;
   readonly #versions = new Versions();
   readonly #fences = new FenceReplay();
-  /** The keys in sorted order, or null until a range needs them, so that histories without ranges skip the sorting. */
+  /** The keys in sorted order. Built on first use, so that a log without range operations needs no sorting. */
   #sorted: string[] | null = null;
 
   get floor(): number {
@@ -69,7 +72,10 @@ export class Replay {
     return keys.map((key) => this.#records.get(key)).filter((record) => record !== undefined);
   }
 
-  /** Applies a lease operation. Returns the leases that ended, and the reply, which is null for a leader's expiry. */
+  /**
+   * Applies a lease operation. Returns the leases that it revoked or expired, and its reply. The reply is null for
+   * `leaseExpire`, which the leader issues rather than a client.
+   */
   applyLease(operation: LeaseOperation, place: Place): { ended: readonly Ended[]; reply: Reply | null } {
     const isFree = operation.type !== 'leaseGrant' || !this.leases.has(operation.id);
     const ended = this.leases.apply(operation, place).map((lease) => {
@@ -122,7 +128,10 @@ export class Replay {
     }
   }
 
-  /** Converts the put of a ticket to an ordinary put whose key ends with the revision that the write will get. */
+  /**
+   * Converts the put of a ticket (a lock waiter's key) to an ordinary put, by appending the write's revision to the
+   * key. Returns other writes unchanged.
+   */
   numbered(write: WriteOperation): WriteOperation {
     return numbered(write, (this.#transaction?.start ?? this.#revision) + 1);
   }
@@ -150,7 +159,7 @@ export class Replay {
     return this.#versions.at(revision);
   }
 
-  /** Executes a transaction that only reads on the current state. Revisions from `floor` on can be read. */
+  /** Executes a read-only transaction on the current state. `floor` is the oldest revision that it may read. */
   query(txn: ReadTxn, floor: number): TxnReply | Failure {
     return replayTxn(this, txn, floor);
   }
@@ -201,7 +210,7 @@ export class Replay {
 
   #delete({ target, conditions, returnPrevious }: Extract<Operation, { type: 'delete' }>): Reply {
     const found = this.list(target);
-    // Conditions can hold only for a single key, so a range delete with conditions always conflicts.
+    // Conditions apply only to single keys, so a range delete with conditions always returns CONFLICT.
     const current = target.end === null ? (found[0] ?? null) : null;
     if (!conditions.every((condition) => target.end === null && holds(condition, current))) {
       return this.#conflict(current);

@@ -1,7 +1,7 @@
 /**
- * An independent, minimal implementation of sessions, which decides which requests in the log take effect and which are
- * duplicates or come too late. It shares no code with src/kv. The only limit that it models is the number of sessions,
- * because the simulated clients stay below the other limits.
+ * The replay checker's own minimal implementation of client sessions; it shares no code with src/kv. It decides which
+ * requests in the log take effect, and which are duplicates or arrive after their session has ended. The only limit
+ * that it models is the number of sessions, because the simulated clients stay below the other limits.
  */
 import type { CommittedEntry } from '../history/history.ts';
 import type { Request } from '../../../kv/contract/request.ts';
@@ -11,7 +11,7 @@ interface Session {
   readonly ttlMs: number;
   deadlineMs: number;
   acknowledgedThrough: number;
-  /** The sequence numbers that were applied, or were resolved as never to be applied. */
+  /** The sequence numbers that can no longer be applied: they were applied already, or a `resolve` ruled them out. */
   readonly settled: Set<number>;
 }
 
@@ -27,8 +27,8 @@ export class SessionReplay {
   }
 
   /**
-   * Returns whether the replay must execute the request: false for duplicates, for requests that come too late, and for
-   * operations on sessions, which this method applies itself.
+   * Returns true if the request must be executed on the store. Returns false for a duplicate, and for a request whose
+   * session has ended. Also returns false for a session operation, which this method applies itself.
    */
   isDone(request: Request, place: Place, ordinal: number): boolean {
     if (this.#keeps(request, place, ordinal)) return false;
@@ -49,7 +49,10 @@ export class SessionReplay {
     return true;
   }
 
-  /** Returns the session if it exists and the caller may use it. All callers identified by address count as one. */
+  /**
+   * Returns the session if it exists and belongs to the client identity `caller`. Unauthenticated clients, which are
+   * identified only by address, may use each other's sessions. Nodes may use every session.
+   */
   #owned(id: bigint, caller: string): Session | undefined {
     const session = this.#sessions.get(id);
     const owner = session?.caller;
@@ -57,13 +60,16 @@ export class SessionReplay {
     return isOwn ? session : undefined;
   }
 
-  /** Whether the caller may open a session: it must own fewer sessions than the cluster still has room for. */
+  /**
+   * Whether the client identity `caller` may open a session. It may if it owns fewer sessions than the number of
+   * sessions that are still free in the cluster.
+   */
   #hasRoom(caller: string): boolean {
     const own = [...this.#sessions.values()].filter((session) => session.caller === caller).length;
     return own < this.#sessionsMax - this.#sessions.size;
   }
 
-  /** Applies the request and returns true if it is an operation on sessions; otherwise returns false. */
+  /** If the request is a session operation, applies it and returns true. Otherwise returns false. */
   #keeps({ operation, caller }: Request, { index, term }: Place, ordinal: number): boolean {
     switch (operation.type) {
       case 'sessionOpen': {

@@ -1,7 +1,10 @@
 import type { Operation, Reply } from '../../../kv/contract/operation.ts';
 import type { ClientOperation } from '../history/history.ts';
 
-/** One executed request of the log, with the reply that the replay calculated and its position in the order. */
+/**
+ * One executed request from the log, with the reply that the replay checker computed for it. `position` is its rank in
+ * the linearization order (see `positionOfChange`).
+ */
 export interface Slot {
   readonly index: number;
   readonly ordinal: number;
@@ -10,6 +13,6 @@ export interface Slot {
   readonly position: number;
   /** True if the request has created a revision. */
   readonly changed: boolean;
-  /** The client's operation in the history that sent this request; null until one is assigned. */
+  /** The recorded client operation that sent this request; null until a matching operation is found. */
   owner: ClientOperation | null;
 }

@@ -1,6 +1,4 @@
-/**
- * Replays the committed log: returns every request with the reply that it must have got and its position in the order.
- */
+/** Replays the committed log to compute each request's expected reply and its position in the linearization order. */
 import type { LeaseOperation, Operation, Revision } from '../../../kv/contract/operation.ts';
 import type { CommittedLog } from '../history/history.ts';
 import { compareRead } from './reads.ts';
@@ -11,12 +9,15 @@ import { SessionReplay } from './session-replay.ts';
 import type { Slot } from './slot.ts';
 import type { Findings } from './violation.ts';
 
-/** The result of the replay. */
+/** The result of replaying the log. `slots` lists the executed requests in log order. */
 export interface Replayed {
   readonly slots: Slot[];
-  /** The ends of leases that deleted keys and that no recorded request caused, each with its position in the order. */
+  /**
+   * The lease expirations, and the revocations missing from the history, that deleted keys. Each has its position in
+   * the linearization order.
+   */
   readonly leaseEnds: readonly LeaseEnd[];
-  /** The last revision. It may be higher than that of the last request if leases ended after it. */
+  /** The final revision. It can exceed the revision of the last client request, because lease expiry deletes keys. */
   readonly revision: Revision;
 }
 
@@ -31,11 +32,13 @@ export interface LeaseEnd extends Ended {
 }
 
 /**
- * Positions order everything that can be distinguished by revision:
+ * Returns the position in the linearization order of the write that created `revision`. Such writes get even positions.
+ * Operations that change nothing (reads, rejected writes, no-ops) get the odd position after the revision that they
+ * saw. Operations with the same position may be ordered in any way.
  *
- *   revision                  1      2      3
- *   the change                       4      6
- *   operations without one    3      5      7      reads, refusals, no-ops: in any order among themselves
+ *   revision                           1    2    3
+ *   the write that created it               4    6
+ *   operations that only saw it        3    5    7
  */
 export function positionOfChange(revision: number): number {
   return 2 * revision;
@@ -46,8 +49,9 @@ export function positionSeenAt(revision: number): number {
 }
 
 /**
- * Replays the log and compares each read with the state at its revision. `isRecorded` returns whether the history
- * records this kind of lease operation; only recorded kinds become slots.
+ * Replays the log, and compares each read with the state at the read's revision. `isRecorded` returns whether the
+ * history records a given kind of lease operation. Lease operations of other kinds are executed, but are left out of
+ * the returned requests (`slots`).
  */
 export function replayLog(
   log: CommittedLog,
@@ -72,7 +76,7 @@ export function replayLog(
     replay.leases.entryBegins(clusterTimeMs);
     for (const [ordinal, request] of requests.entries()) {
       const before = replay.revision;
-      // Compare the reads at the current revision now, before the next request changes the state.
+      // Check the reads that were served at the current revision, before the next request changes the state.
       compareUpTo(before);
       const { operation } = request;
       if (!sessions.isDone(request, { index, term }, ordinal)) continue;
@@ -99,7 +103,10 @@ export function replayLog(
   return { slots, leaseEnds, revision: replay.revision };
 }
 
-/** Returns the slot of an executed request. The request made a change if its reply's revision is above `before`. */
+/**
+ * Builds the record of an executed request. `before` is the store's revision before the request, so a higher revision
+ * in the reply means that the request changed the store.
+ */
 function slotOf(done: Pick<Slot, 'index' | 'ordinal' | 'operation' | 'reply'>, before: Revision): Slot {
   const { revision } = done.reply;
   const changed = revision > before;
@@ -111,7 +118,10 @@ function isLease(operation: Operation): operation is LeaseOperation {
   return operation.type.startsWith('lease');
 }
 
-/** Splits an expiry of several leases into one operation each, since each can create a revision that reads may show. */
+/**
+ * Splits an expiry of several leases into one operation for each lease. Each lease's expiry can create its own
+ * revision, and reads may have seen any of these revisions.
+ */
 function oneByOne(operation: LeaseOperation): readonly LeaseOperation[] {
   if (operation.type !== 'leaseExpire') return [operation];
   return operation.ids.map((id) => ({ ...operation, ids: [id] }));

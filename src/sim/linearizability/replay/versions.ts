@@ -1,4 +1,4 @@
-/** Keeps every version of each key, so that the replay can read any revision. Compactions delete nothing here. */
+/** Keeps every version of each key, so that the replay checker can read any revision, even a compacted one. */
 import type { Bytes, KeyRange, KvRecord } from '../../../kv/contract/operation.ts';
 import { bytesText, keysInRange } from '../history/text.ts';
 

@@ -1,15 +1,12 @@
-/**
- * The violations that the replay checker, which replays the log, can find. Keep the names of the laws stable, because
- * reports and tests use them.
- */
+/** The names of the rules that the replay checker verifies. Keep them stable, because reports and tests use them. */
 export type ReplayLaw =
-  /** Along the log, the index increases, and term and cluster time never decrease. */
+  /** From one log entry to the next, the index increases, and the term and the timestamp never decrease. */
   | 'log in order'
   /** Every acknowledged write is in the log, at its revision. */
   | 'acknowledged is in the log'
   /** Every reply that a client got equals the reply that the replay of the log calculates. */
   | 'reply as replayed'
-  /** Each revision belongs to one write. */
+  /** No two writes claim to have created the same revision. */
   | 'revision used once'
   /** A client's write is applied at most once. */
   | 'applied once'
@@ -17,9 +14,9 @@ export type ReplayLaw =
   | 'failed is not applied'
   /** Every request in the log was sent by a client in the history, except for the nodes' own writes. */
   | 'every applied write was requested'
-  /** A read returns what the replay of the log has at the read's revision. */
+  /** A read returns the data that replaying the log up to the read's revision produces. */
   | 'read as replayed'
-  /** A read shows no write that was called only after the read returned. */
+  /** A read never reflects a write that was called after the read returned. */
   | 'no read of a later revision'
   /** A read is served at least at the requested consistency level and minimum revision. */
   | 'read contract'
