@@ -1,4 +1,4 @@
-/** `quorate/testing`: the simulator, its kernel and the checkers. */
+/** The exports of `quorate/testing`: the simulator, its virtual-time event loop, and the correctness checkers. */
 export { auditSessions } from './audits/session-audit.ts';
 export type { SessionAudit, SessionAuditOptions } from './audits/session-audit.ts';
 export { Kernel } from './kernel/kernel.ts';
