@@ -27,7 +27,10 @@ type Handlers = {
 /** Handler for messages that are irrelevant by now: late, duplicated, or meant for a role that has ended. */
 function ignore(): void {}
 
-/** The handler for each role and message type, used after the term check. The type forces the table to be complete. */
+/**
+ * The handler for each role and message type. A handler runs only after the message's term has been checked. The type
+ * annotation makes a missing handler a compile error.
+ */
 const HANDLERS: { readonly [R in Role]: Handlers } = {
   follower: {
     preVote: onPreVote,
@@ -112,9 +115,12 @@ export function deliver(core: Core, message: Message, now: Millis): void {
 }
 
 /**
- * Handles a message with a higher term: adopts the term (Raft §5.1) and returns true, or returns false if the message
- * must be ignored. A pre-vote and its grant do not change this node's term, because their term is only proposed. Vote
- * requests and pulls are ignored while this node hears from its leader, unless that leader asked for the election.
+ * Handles a message with a higher term than this node's. Returns true if the message should be processed. Normally this
+ * node adopts the higher term (Raft §5.1). There are two exceptions:
+ *
+ * - A pre-vote request or grant leaves the term unchanged, because its term is only a proposal.
+ * - While this node hears from its leader, it ignores requests for votes and for entries (`pull`), and returns false. A
+ *   vote request that is part of a leadership transfer is never ignored.
  */
 function admitNewer(core: Core, message: Message, now: Millis): boolean {
   switch (message.type) {
@@ -169,7 +175,7 @@ function keepsLeader(core: Core, { type, term, from: peer }: Message, now: Milli
   return true;
 }
 
-/** Answers a request of an older term with a refusal that carries the current term, so that the sender updates. */
+/** Refuses a request from an older term. The refusal carries the current term, which the sender then adopts. */
 function answerOlder(core: Core, message: Message): void {
   const head = { from: core.id, to: message.from, term: core.term };
   switch (message.type) {
@@ -181,8 +187,8 @@ function answerOlder(core: Core, message: Message): void {
       return;
     case 'append':
     case 'installSnapshot':
-      // Do not echo the request's `readSeq` and `sentAt`. The sender may meanwhile lead the current term, and would
-      // mistake the number of an old read barrier for the confirmation of a new barrier.
+      // Reply with 0 instead of echoing `readSeq` and `sentAt`. The sender may have become leader of the current term
+      // since it sent the request. `readSeq` restarts in each term, so an old value could wrongly confirm a new read.
       core.outbox.push({
         type: 'appendReply',
         ...head,

@@ -42,8 +42,8 @@ import { WriteQueue } from './log/write-queue.ts';
 /**
  * Raft without I/O: `step` updates the state, `drain` returns what may be sent, persisted and applied (io.ts).
  *
- * The core reads no clock and sends nothing itself. It knows what is durable (`writes.durable`), and derives every vote
- * and acknowledgement from that at drain. So the runtime cannot send one before the disk has it.
+ * This class reads no clock and sends nothing itself. It tracks which writes are durable, and `drain` returns a vote or
+ * an acknowledgement only after the matching write is durable. So the caller cannot send either too early.
  */
 export class Raft {
   readonly #core: Core;
@@ -57,12 +57,12 @@ export class Raft {
   }
 
   /**
-   * Creates a core from the state that storage found on disk. `restoredThrough` is the last index contained in the
+   * Creates a Raft instance from the state that storage found on disk. `restoredThrough` is the last index in the
    * snapshot from which the state machine was loaded.
    *
-   * A node may keep a snapshot, its own or a fetched one, only if the node's `durableTerm` is at least the term in
-   * which the snapshot was made. Otherwise the node could start in an older term, whose leader was deposed before the
-   * snapshot's entries were committed, and accept that leader's entries in their place.
+   * The caller must not store a snapshot until this node's durable term has reached the term in which the snapshot was
+   * made. Otherwise the node could restart in an older term, and accept entries from that term's deposed leader that
+   * conflict with the snapshot.
    */
   static restore(
     options: RaftOptions,
@@ -80,7 +80,7 @@ export class Raft {
     return new Raft(core);
   }
 
-  /** Updates the state. Call it any number of times, then `drain`. */
+  /** Processes one input and updates the state. Call `step` any number of times, then call `drain` for the output. */
   step(input: Input, now: Millis): void {
     const core = this.#core;
     remember(this.#before, core);
@@ -96,7 +96,7 @@ export class Raft {
     if (this.#thorough) checkThoroughly(this.#before, core);
   }
 
-  /** Returns everything that is safe to send, persist or apply now, and marks it as returned. */
+  /** Returns everything that is safe to send, persist or apply now. Later calls do not return the same items again. */
   drain(now: Millis): Output {
     const core = this.#core;
     const fetches: Fetch[] = [];
@@ -132,7 +132,7 @@ export class Raft {
     return uncommittedBytes(this.#core);
   }
 
-  /** Returns the membership in force for a log that ends at `index`, which must be applied. */
+  /** Returns the membership that was in effect at `index`. The entry at `index` must already be applied. */
   membershipAt(index: LogIndex): Membership {
     return this.#core.log.membershipAt(index);
   }
@@ -141,7 +141,10 @@ export class Raft {
     return statusOf(this.#core);
   }
 
-  /** Returns the factor, from 1 to 3, by which the timeouts for a silent leader are extended now (silences.ts). */
+  /**
+   * Returns the factor, from 1 to 3, by which election timeouts are currently multiplied. The factor rises when
+   * heartbeats are often delayed although the leader is alive (silences.ts).
+   */
   patience(now: Millis): number {
     return this.#core.silences.patience(now);
   }
@@ -152,7 +155,9 @@ export class Raft {
     return role.kind === 'leader' ? quorumContact(this.#core, role, now) : now;
   }
 
-  /** Returns everything that decides what this node does next, as text (fingerprint.ts). */
+  /**
+   * Returns this node's Raft state as text, so that the simulator can recognize states that it has already explored.
+   */
   fingerprint(now: Millis): string {
     return fingerprintOf(this.#core, now);
   }
@@ -211,7 +216,10 @@ function onCompacted(core: Core, base: LogIndex): void {
   voidCompactedOrders(core);
 }
 
-/** Returns the hard state and log changes that storage lacks, as one atomic write; null if no write is due. */
+/**
+ * Returns the unwritten changes to the term, vote and log as one atomic write. Returns null if nothing has changed, or
+ * if too many writes are in flight.
+ */
 function takeWrite(core: Core, now: Millis): Write | null {
   if (core.writes.inFlight >= core.options.writesInFlightMax) return null;
   const { lastHardState } = core.writes;

@@ -13,24 +13,23 @@ export interface RaftStatus {
   readonly leader: MemberId | null;
   /** When this node last heard its leader; only meaningful for a follower. */
   readonly leaderHeardAt: Millis;
-  /** The last position that was compacted. */
+  /** The index and term of the last compacted entry. */
   readonly base: Position;
   readonly last: Position;
   readonly durableIndex: LogIndex;
-  /** The term that is synced to disk. A snapshot made in a later term must not be kept yet (see `Raft.restore`). */
+  /** The term that is synced to disk. A snapshot made in a later term must not be stored yet (see `Raft.restore`). */
   readonly durableTerm: Term;
   readonly committed: LogIndex;
   /**
-   * The leader's commit index, which covers every write that was ever acknowledged to a client. It is above `committed`
-   * while this node lacks entries. Null while unknown: a new leader does not know what its predecessor committed until
-   * an entry of its own term is committed.
+   * The leader's commit index as last known to this node. It is above `committed` while this node lacks entries. Null
+   * while unknown, for example because a new leader has not yet committed an entry of its own term.
    */
   readonly leaderCommitted: LogIndex | null;
   readonly applied: LogIndex;
   readonly membership: Membership;
-  /** The log index from which `membership` is in force. */
+  /** The log index at which `membership` took effect. */
   readonly membershipIndex: LogIndex;
-  /** The first index whose entry is in memory, and the size of all entries from there on. */
+  /** The index of the first entry that is cached in memory. `tailBytes` is the size of all cached entries. */
   readonly tailFirst: LogIndex;
   readonly tailBytes: number;
   readonly writesInFlight: number;
@@ -42,7 +41,7 @@ export interface RaftStatus {
   readonly mayReconfigure: boolean;
   /** The replication state of each peer; empty unless this node leads. */
   readonly peers: readonly PeerStatus[];
-  /** Number of messages dropped because no correct peer sends them. */
+  /** Number of received messages that were dropped because they violate the protocol. */
   readonly malformed: number;
 }
 

@@ -1,4 +1,4 @@
-/** An invariant of the core is broken. It is never caught: a node that contradicts itself must stop. */
+/** Thrown when an invariant of the Raft core is violated. Never catch it: a node with inconsistent state must stop. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }

@@ -16,7 +16,10 @@ export interface NoopEntry {
   readonly term: Term;
 }
 
-/** A membership is in force from the moment its entry is appended (Raft §6). */
+/**
+ * An entry that changes the cluster's members. The new membership takes effect as soon as the entry is appended, before
+ * it is committed (Raft §6).
+ */
 export interface MembershipEntry {
   readonly kind: 'membership';
   readonly index: LogIndex;

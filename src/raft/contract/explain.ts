@@ -1,8 +1,8 @@
 import type { MemberId, Term } from './types.ts';
 
 /**
- * Callback that receives the reason for a decision of the core, for logging. It must have no effect on the core. Omit
- * it if the reasons are not logged: `explain?.(…)` then does not even build the text.
+ * Callback that receives the reason for a decision of the Raft core, for logging. The callback must not affect the
+ * core. Omit it if the reasons are not logged, so that the core does not build their text.
  */
 export type Explain = (facts: Facts, text: string) => void;
 

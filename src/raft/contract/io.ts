@@ -15,65 +15,73 @@ import type {
 } from './types.ts';
 
 /**
- * The contract of the core. Inputs and outputs are plain data.
+ * An event for the Raft core, which is a state machine without I/O. Its inputs and outputs are plain data.
  *
  *   raft.step(input, now)   updates the state; any number of steps, then one drain
  *   raft.drain(now)         returns everything that is safe to send, persist or apply now
  *
- * The caller has to:
+ * The caller must handle the fields of each `Output` that `drain` returns:
  *
- * 1. persist `persist` as one atomic, synced batch, all of them in order, and then step `persisted`;
- * 2. send `messages`; any of them may get lost;
- * 3. apply `apply` in order, and then step `applied`;
- * 4. answer each of `fetches` with `fetched`;
- * 5. step `wake` at `wakeAt` at the latest.
+ * 1. Write `persist` to disk as one atomic, synced batch, after all earlier writes. Then pass a `persisted` input.
+ * 2. Send `messages`. Any of them may be lost.
+ * 3. Apply the entries in `apply` in order. Then pass an `applied` input.
+ * 4. Read each range in `fetches` from storage, and pass the entries in a `fetched` input.
+ * 5. Pass a `wake` input no later than `wakeAt`.
  *
- * Cursors of the log (docs/glossary.md): base ≤ applied ≤ committed ≤ last, durable ≤ last.
+ * Log indexes are ordered: base (the last compacted index) ≤ applied ≤ committed ≤ last, and durable ≤ last.
  */
 export type Input =
   | { readonly type: 'wake' }
   | { readonly type: 'message'; readonly message: Message }
-  /** Cumulative: every write up to and including `through` is durable. */
+  /** Reports that every write with a sequence number up to and including `through` is durable. */
   | { readonly type: 'persisted'; readonly through: WriteSeq }
-  /** Cumulative: the state machine has applied every entry up to `through`. */
+  /** Reports that the state machine has applied every entry up to and including `through`. */
   | { readonly type: 'applied'; readonly through: LogIndex }
-  /** Cumulative: storage has removed every entry up to `base`, durably. All of them are applied. */
+  /** Reports that storage has durably removed every entry up to `base`. Only applied entries may be removed. */
   | { readonly type: 'compacted'; readonly base: LogIndex }
   /** Asks the leader to append one command entry for each payload, in order. All payloads are appended, or none. */
   | {
       readonly type: 'propose';
       readonly ref: Ref;
       readonly payloads: readonly Uint8Array[];
-      /** Peers whose clients wait for these entries. The leader sends them the new commit index without delay. */
+      /** Peers whose clients wait for these entries. The leader notifies these peers as soon as the entries commit. */
       readonly awaitedBy?: Iterable<MemberId>;
     }
-  /** Asks for a read index. One `ref` may stand for any number of client reads that began before this step. */
+  /**
+   * Asks for the index at which a linearizable read can be answered (ReadIndex, thesis §6.4). One request may serve any
+   * number of client reads, provided that they all began before this input.
+   */
   | { readonly type: 'read'; readonly ref: Ref }
   /**
-   * Transfers leadership to `to`, or to the voter with the newest log (`null`). Does nothing unless this node leads.
+   * Asks the leader to transfer leadership to `to`. If `to` is null, the leader chooses the reachable voter with the
+   * most up-to-date log. The transfer fails if this node is not the leader.
    */
   | { readonly type: 'transfer'; readonly ref: Ref; readonly to: MemberId | null }
   /**
-   * Asks the leader to change the voters and learners. Leave `outgoing` empty: the core builds the joint membership
-   * itself. The result is reported in `Output.members`. Ignored unless `status().mayReconfigure`.
+   * Asks the leader to change the voters and learners. Leave `membership.outgoing` (the old voters during joint
+   * consensus) empty, because the core fills it in. The result is reported in `Output.members`. The input is ignored if
+   * `status().mayReconfigure` is false.
    */
   | { readonly type: 'reconfigure'; readonly membership: Membership }
   /**
-   * Answers one of `Output.fetches`. `entries` begin at the requested `from` and have no gap. They are empty if storage
-   * has compacted the range.
+   * Delivers the entries that storage read for a request in `Output.fetches`. `entries` starts at the requested index
+   * and has no gap. It is empty if storage has compacted the range.
    */
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
-  /** A connection to the peer opened or closed. This can start an election earlier; safety never depends on it. */
+  /**
+   * Reports that a connection to the peer opened or closed. The core may then start an election before its timeout.
+   * Raft's safety never depends on this input.
+   */
   | { readonly type: 'link'; readonly peer: MemberId; readonly up: boolean }
   /**
-   * Reports that a slow transfer is making progress: a part of a large message or of a long queue has just arrived from
-   * the peer, or was accepted by the peer. Counts as a sign of life, because heartbeats are queued behind that data.
-   * Safety never depends on this input.
+   * Reports that data is still flowing to or from the peer on a slow connection, for example part of a large message.
+   * The core treats the peer as alive, because heartbeats are queued behind that data. Raft's safety never depends on
+   * this input.
    */
   | { readonly type: 'arriving'; readonly peer: MemberId };
 
 export interface Output {
-  /** What to write to disk; null for nothing. All writes form one ordered stream. */
+  /** The next write to disk; null if there is none. The caller must execute writes in the order it receives them. */
   readonly persist: Write | null;
   /** Messages for the caller to send to peers now. The caller may drop any of them. */
   readonly messages: readonly Message[];
@@ -83,28 +91,28 @@ export interface Output {
   readonly fetches: readonly Fetch[];
   readonly settled: readonly Settled[];
   /**
-   * The leader to fetch a snapshot from, because it has compacted entries that this node lacks; null if no snapshot is
-   * needed. The runtime must fetch the snapshot and open a new core on it with `Raft.restore`. Reported again at each
-   * heartbeat until then.
+   * The leader from which this node must fetch a snapshot; null if no snapshot is needed. Set when the leader has
+   * compacted entries that this node lacks, and again at each heartbeat. The caller must fetch the snapshot and then
+   * create a new Raft instance with `Raft.restore`.
    */
   readonly snapshotFrom: MemberId | null;
   /**
-   * Peers that have lost entries which they had acknowledged to this leader. Such a peer runs on an older copy of its
-   * disk.
+   * Peers that have lost entries which they had acknowledged to this leader, for example because their data directory
+   * was replaced with an older copy.
    */
   readonly forgetful: readonly MemberId[];
   /**
-   * The membership in force, if it changed or became committed since the last drain; otherwise null. A new membership
-   * is reported no later than the write that contains its entry.
+   * The current membership, if it changed or became committed since the last `drain`; otherwise null. A new membership
+   * is reported in the same output as the write of its log entry, or earlier.
    */
   readonly members: MembersInForce | null;
   /** Set when term, leader or role changed since the last drain. */
   readonly leadership: Leadership | null;
-  /** The latest time at which the caller must step a `wake` input. */
+  /** The time by which the caller must pass a `wake` input to `step`, so that the core's timers fire. */
   readonly wakeAt: Millis;
 }
 
-/** One atomic, synced batch. The fields are applied in this order. */
+/** Changes that storage must write as one atomic, synced batch, in the order of the fields below. */
 export interface Write {
   readonly seq: WriteSeq;
   readonly hardState: HardState | null;
@@ -112,8 +120,8 @@ export interface Write {
   readonly truncateFrom: LogIndex | null;
   readonly append: readonly Entry[];
   /**
-   * The commit index, stored so that clients do not read an older state after a restart. A change of the commit index
-   * alone needs no sync.
+   * The current commit index. Storing it lets a restarted node apply committed entries without waiting for a leader.
+   * It is stored only along with other changes: a new commit index alone never causes a write.
    */
   readonly commitHint: LogIndex;
 }
@@ -129,15 +137,16 @@ export interface Fetch {
   /** The last index to read, inclusive. */
   readonly to: LogIndex;
   /**
-   * Storage stops reading after the entry with which the total reaches this many bytes. It returns at least one entry.
+   * Soft size limit in bytes: storage stops after the entry that reaches the limit, so it returns at least one entry.
    */
   readonly bytesMax: number;
 }
 
 export type Settled =
   /**
-   * The proposed entries are in this leader's log from index `first` on, in `term`. They are committed if the entries
-   * that are later applied at those indexes have `term`, and lost if they have another term.
+   * The leader appended the proposed entries in `term`, starting at index `first`. They are not committed yet. To learn
+   * the outcome, the caller checks the entries that are later applied at those indexes: the same term means that the
+   * proposal was committed, and another term means that it was overwritten.
    */
   | {
       readonly type: 'proposed';
@@ -152,7 +161,10 @@ export type Settled =
       readonly reason: RefusalReason;
       readonly leader: MemberId | null;
     }
-  /** A quorum confirmed the leader after the read began. Answer the read once `applied ≥ index`. */
+  /**
+   * A quorum confirmed this node's leadership after the read began. The caller may answer the read once the state
+   * machine has applied `index`.
+   */
   | { readonly type: 'readable'; readonly ref: Ref; readonly index: LogIndex }
   /** This node does not lead, or lost leadership before a quorum confirmed the read. The caller should retry. */
   | { readonly type: 'unreadable'; readonly ref: Ref; readonly leader: MemberId | null }
@@ -162,15 +174,15 @@ export type RefusalReason =
   | 'not-leader'
   /** This node is transferring leadership. The caller should propose again at the successor. */
   | 'transferring'
-  /** More than `uncommittedBytesMax` would be uncommitted. */
+  /** The proposal would raise the size of the leader's uncommitted entries above `uncommittedBytesMax`. */
   | 'overloaded';
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 export interface MembersInForce extends MembershipAt {
   /**
-   * Whether the membership's entry is committed. Until then the entry may still be truncated, and the members that it
-   * removes are still needed.
+   * Whether the membership's log entry is committed. An uncommitted entry may still be truncated, so the members that
+   * it removes are still needed.
    */
   readonly isCommitted: boolean;
 }
@@ -180,8 +192,8 @@ export interface Leadership {
   readonly leader: MemberId | null;
   readonly role: Role;
   /**
-   * True if no leader is known because a leadership transfer is in progress. False if the transfer's election failed
-   * and another election follows.
+   * True if a leadership transfer began the current term and the new leader is not known yet. False for ordinary
+   * elections, including those that follow a failed transfer.
    */
   readonly isHandover: boolean;
 }
@@ -189,18 +201,18 @@ export interface Leadership {
 /** The state that storage found on disk when it was opened. The core fetches the entries themselves on demand. */
 export interface DurableState {
   readonly hardState: HardState;
-  /** The last position that was compacted; index 0 and term 0 if none was. */
+  /** The index and term of the last compacted entry; both are 0 if the log was never compacted. */
   readonly base: Position;
-  /** Equal to `base` if no entry follows it. */
+  /** The index and term of the last entry; equal to `base` if the log is empty. */
   readonly last: Position;
-  /** The terms of all entries after the base, as runs in ascending order; empty for an empty log. */
+  /** The terms of all entries in the log, run-length encoded in index order; empty for an empty log. */
   readonly terms: readonly TermRun[];
   /**
-   * The memberships of the log, ascending by index. The first is the membership in force at the base; with index 0 it
-   * comes from the genesis record.
+   * The memberships in the log, in index order. The first element is the membership that applied at `base`, the last
+   * compacted entry. If its index is 0, it is the membership with which the cluster was founded.
    */
   readonly memberships: readonly MembershipAt[];
-  /** The log was committed at least up to here; 0 if unknown. Never above `last.index`. */
+  /** A lower bound for the commit index; 0 if unknown. Never above `last.index`. */
   readonly commitHint: LogIndex;
 }
 

@@ -11,13 +11,14 @@ export interface Membership {
   readonly voters: readonly MemberId[];
   readonly outgoing: readonly MemberId[];
   readonly learners: readonly MemberId[];
-  /** The addresses of members, sorted by id; absent until the members first change. The core only stores it. */
+  /** The members' addresses, sorted by id; absent until the first membership change. Raft does not use this field. */
   readonly roster?: readonly MemberRecord[];
   /** Names of nodes that are invited: they become members as soon as they ask to join. Sorted; absent if empty. */
   readonly invited?: readonly string[];
   /**
-   * The feature level of the cluster (docs/storage.md#feature-levels); absent for the first level. The level never
-   * decreases, and is only present together with `roster`. The core only stores it.
+   * The cluster's feature level: the version of the formats and messages that its members may use
+   * (docs/storage.md#feature-levels). Absent at the initial level. The level never decreases, and is only set if
+   * `roster` is set. Raft does not use this field.
    */
   readonly level?: number;
 }
@@ -29,8 +30,8 @@ export interface MemberRecord {
 }
 
 /**
- * A membership and the log index from which it is in force. That is the index of its entry, 0 for the membership of the
- * genesis record, or the log's base if the entry is compacted.
+ * A membership and the log index at which it takes effect. Normally `index` is the index of the membership's entry. It
+ * is 0 for the cluster's initial membership, and may be the last compacted index if the entry was compacted.
  */
 export interface MembershipAt {
   readonly index: LogIndex;

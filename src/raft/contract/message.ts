@@ -2,9 +2,8 @@ import type { Entry } from './entry.ts';
 import type { LogIndex, MemberId, Millis, Position, ReadSeq, Term } from './types.ts';
 
 /**
- * The messages between members: four request/reply pairs, `installSnapshot` and `timeoutNow`. Every message carries a
- * term, refusals too, so that a peer in an older term learns the current term. Any message may be lost, duplicated,
- * delayed or reordered.
+ * The Raft messages between nodes. Every message, including a refusal, carries a term, so that a peer in an older term
+ * learns the current term. Any message may be lost, duplicated, delayed or reordered.
  */
 export type Message =
   | PreVote
@@ -37,13 +36,16 @@ export interface PreVote extends Head {
 export interface PreVoteReply extends Head {
   readonly type: 'preVoteReply';
   readonly granted: boolean;
-  /** The end of the sender's log, if the pre-vote was refused only because that log is newer. Null otherwise. */
+  /**
+   * The voter's last log position, if the voter refused only because its log is newer than the pre-candidate's log.
+   * Otherwise null.
+   */
   readonly ahead: Position | null;
 }
 
 /**
- * Asks for a vote. If `reason` is `transfer`, voters answer even while they hear from a leader, because that leader
- * asked for the election (thesis §4.2.3).
+ * Asks for a vote (RequestVote). Voters normally ignore this request while they hear from a leader. If `reason` is
+ * `transfer`, they answer anyway, because the leader itself asked for the election (thesis §4.2.3).
  */
 export interface Vote extends Head {
   readonly type: 'vote';
@@ -57,8 +59,8 @@ export interface VoteReply extends Head {
 }
 
 /**
- * Replicates entries, which follow `prev` without a gap. Also serves as heartbeat, and carries the commit index and the
- * read barrier.
+ * Replicates the entries that follow `prev` (AppendEntries), and serves as the heartbeat. `readSeq` is the leader's
+ * newest read barrier: a sequence number that followers echo to confirm its leadership for ReadIndex reads.
  */
 export interface Append extends Head {
   readonly type: 'append';
@@ -76,17 +78,17 @@ export interface AppendReply extends Head {
   readonly type: 'appendReply';
   readonly result: AppendAccepted | AppendRejected;
   /**
-   * `readSeq` and `sentAt` echo the newest append that this reply answers. Confirming one read barrier confirms all
-   * earlier barriers.
+   * `readSeq` and `sentAt` are copied from the newest append that this reply answers. Echoing `readSeq` confirms the
+   * leader for all ReadIndex reads with that sequence number or a lower one.
    */
   readonly readSeq: ReadSeq;
   readonly sentAt: Millis;
 }
 
 /**
- * Tells a follower that it needs a snapshot. The leader sends this in place of an append when the entries that the
- * follower needs are compacted; the answer is an `AppendReply`. The leader's log begins after `base`, and everything up
- * to `base` is committed. The snapshot itself is transferred outside of the core.
+ * Tells a follower that it needs a snapshot. The leader sends this message instead of an append when it has compacted
+ * the entries that the follower needs. `base` is the leader's last compacted entry, which is always committed. The
+ * follower answers with an `AppendReply`. The snapshot data is transferred separately, outside the Raft core.
  */
 export interface InstallSnapshot extends Head {
   readonly type: 'installSnapshot';
@@ -102,8 +104,8 @@ export interface AppendAccepted {
 }
 
 /**
- * The append failed: the follower's log does not contain the append's `prev`. `hint` is the follower's last position up
- * to `prev` whose term is at most the term of `prev`.
+ * The append failed, because the follower's log does not contain the append's `prev` entry. `hint` tells the leader
+ * where to retry: it is the follower's last entry with index ≤ `prev.index` and term ≤ `prev.term`.
  */
 export interface AppendRejected {
   readonly accepted: false;
@@ -111,7 +113,10 @@ export interface AppendRejected {
   readonly hint: Position;
 }
 
-/** Tells the receiver to start an election without a pre-vote (thesis §3.10). Ignored unless its log ends at `last`. */
+/**
+ * Tells the target of a leadership transfer to start an election without a pre-vote (thesis §3.10). The target ignores
+ * the message if its own log does not end at `last`.
+ */
 export interface TimeoutNow extends Head {
   readonly type: 'timeoutNow';
   readonly last: Position;
@@ -127,13 +132,14 @@ export interface Pull extends Head {
 }
 
 /**
- * Answers a pull. `entries` follow `prev`, the last position up to `asked` that both logs may contain. If the sender
- * has compacted the entries, `prev` has index 0 and term 0 and `entries` is empty. The sender is not a leader, so this
- * reply commits nothing.
+ * Answers a `Pull`, a pre-candidate's request for entries that it lacks. `prev` is the last position at or before
+ * `asked` at which the two logs may match, and `entries` follow `prev`. If the sender has compacted the requested
+ * entries, `prev` has index 0 and term 0, and `entries` is empty. The sender is not a leader, so this reply commits
+ * nothing.
  */
 export interface PullReply extends Head {
   readonly type: 'pullReply';
-  /** Echoes `after` of the pull. */
+  /** The `after` position of the `Pull` request that this reply answers. */
   readonly asked: Position;
   readonly prev: Position;
   readonly entries: readonly Entry[];

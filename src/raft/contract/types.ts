@@ -1,30 +1,36 @@
 /**
- * Identity, position and time in the core.
+ * The basic types of the Raft core: ids, log positions and times.
  *
- * Everything is a plain number or string, so that it can be sent and stored unchanged. Indexes, terms and sequences are
- * safe integers (below 2^53), which is checked where they increase.
+ * All values are plain numbers or strings, so that they can be sent and stored unchanged. Indexes, terms and sequence
+ * numbers must be safe integers (below 2^53).
  */
 declare const memberIdBrand: unique symbol;
 
-/** A member: a name and the incarnation of its data directory (docs/glossary.md). The core only compares ids. */
+/**
+ * Identifies a cluster member by its node name plus the random id of its data directory (its "incarnation"). The Raft
+ * core treats the id as an opaque string.
+ */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 
 /** Raft's logical clock. A term has at most one leader. 0 before any election. */
 export type Term = number;
 
-/** A place in the log, from 1. 0 means before the first entry. */
+/** The index of a log entry, starting at 1. Index 0 stands for the position before the first entry. */
 export type LogIndex = number;
 
 /** Monotonic milliseconds, given by the caller; never the time of day. */
 export type Millis = number;
 
-/** Sequence number of a write that the core has issued to storage, from 1. Acknowledgements are cumulative. */
+/** Sequence number of a write to storage, starting at 1. Acknowledging a write acknowledges all earlier writes. */
 export type WriteSeq = number;
 
-/** Counts the read barriers of one leader in its term, from 1. */
+/**
+ * Sequence number of a read barrier: one round in which the leader has a quorum confirm its leadership for ReadIndex
+ * reads. The first barrier of each term is 1.
+ */
 export type ReadSeq = number;
 
-/** An id that the caller chooses for a request to the core. The core only returns it with the result, in `settled`. */
+/** A request id that the caller chooses. The Raft core returns it unchanged with the result, in `Output.settled`. */
 export type Ref = number;
 
 /** Identifies one entry. Two logs that contain the same position are equal up to it (Log Matching). */
@@ -42,7 +48,7 @@ export interface HardState {
   readonly votedFor: MemberId | null;
 }
 
-/** All entries from `from` up to the next run have this term. */
+/** A run of consecutive log entries with the same term. It starts at index `from` and ends before the next run. */
 export interface TermRun {
   readonly from: LogIndex;
   readonly term: Term;

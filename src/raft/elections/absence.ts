@@ -2,27 +2,29 @@ import type { Core } from '../state/core.ts';
 import type { Millis } from '../contract/types.ts';
 
 /**
- * How long a node ignores timeouts after its process was paused, in heartbeat intervals. That is enough to read its
- * sockets and, on a leader, for one more heartbeat and its replies.
+ * How long a node ignores timeouts after its process was paused, in heartbeat intervals. Three intervals let the node
+ * read its queued messages, and let a leader send another heartbeat and receive the replies.
  */
 const LISTENS_HEARTBEATS = 3;
 
 /**
- * Detects that this process was paused, by a busy machine, a suspension or a long garbage collection. The messages of
- * its peers then wait unread in its sockets while its own timers have already expired. Acting on those timers would
- * depose a healthy leader, or make a leader step down before it has read its replies. So a node that wakes late by a
- * heartbeat interval or more gets a grace period in which it reads what has arrived:
+ * Detects that this process was paused, for example by an overloaded machine or a long garbage collection. After a
+ * pause the node's timers have expired, while messages from its peers still wait unread in its sockets. Acting on those
+ * timers would depose a healthy leader. So a node that wakes up at least one heartbeat interval late gets a grace
+ * period, during which it ignores timeouts:
  *
- *   wake time ─┤ held up ├─ wakes ─┤ ignores timeouts ├─ timeouts count again
+ *   timer due ─┤ process paused ├─ wakes up ─┤ grace period ├─ timeouts apply again
  *
- * A further grace period is granted only after the leader was heard again, or after an election timeout: on a machine
- * that is always late, a dead leader must still be noticed. A leader that was paused for a whole election timeout has
- * probably been replaced. It gets no grace period, and steps down before it sends anything.
+ * Two limits apply:
+ *
+ * - A node gets another grace period only after it has heard from the leader, or after an election timeout. Otherwise a
+ *   machine that is always late would never detect a dead leader.
+ * - A leader that was paused for a whole election timeout gets no grace period, because it has probably been replaced.
  */
 export function noticeAbsence(core: Core, now: Millis): void {
   const { heartbeatMs, electionTimeoutMaxMs } = core.options;
   const lateMs = now - core.wakeAt;
-  // Every step is followed by a drain, so measure the next delay from now.
+  // Move the expected wake-up time to now, so that the next step does not detect the same pause again.
   core.wakeAt = now;
   if (lateMs < heartbeatMs) return;
   if (core.role.kind === 'leader' && lateMs >= electionTimeoutMaxMs) return;

@@ -9,41 +9,42 @@ import { becomeFollower, becomePreCandidate } from './transitions.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
 /**
- * Lets a node that alone reaches a quorum, but whose log is too old to win an election, fetch the entries that it lacks
- * (constrained election; Omni-Paxos, NSDI 2023). Plain Raft never elects a leader in this situation: nobody votes for
- * A, and every node with a newer log reaches only A.
+ * Lets a node fetch missing entries from a voter, so that the node can win an election (constrained election;
+ * Omni-Paxos, NSDI 2023). This is needed when a partial partition leaves node A as the only node that reaches a quorum,
+ * and A's log is outdated. Plain Raft then elects no leader: the voters refuse A, and the other nodes reach only A. In
+ * the example, entries are written as index@term:
  *
- *   A  1@1 2@1 3@2              refused by B, whose log ends at 5@3; asks B for what follows 3@2
- *   B  1@1 2@1 3@1 4@1 5@3      has only 2@1 in common with A: sends 3@1 4@1 5@3
- *   A  1@1 2@1 3@1 4@1 5@3      takes all of it over in one step, and starts a new term
+ *   A  1@1 2@1 3@2              B refuses A's pre-vote; A asks B for the entries after 3@2
+ *   B  1@1 2@1 3@1 4@1 5@3      the logs match only up to 2@1, so B sends 3@1 4@1 5@3
+ *   A  1@1 2@1 3@1 4@1 5@3      A replaces its conflicting entry in one step, and starts a new term
  *
- * Entries are compared as in an append. A never takes over a part that ends below its own last position.
+ * A resolves conflicts as it does for an append. A stores the fetched entries only once they make its log newer.
  *
- * Why this is safe: B is not a leader. So A acknowledges nothing (`accepted` counts appends of a leader only), and
- * nothing is committed. It remains to show that A keeps everything that it has promised.
+ * Why this is safe: B is not a leader, so A acknowledges none of the fetched entries and commits nothing. A also keeps
+ * all of its earlier promises:
  *
- * 1. Log Matching: entries keep their index and term, and follow a position that both logs contain. Afterwards A's log
- *    equals B's up to there. No entry has a higher term than A. A candidate of that very term has no entry of it yet,
- *    so A, which now has one, refuses it for its log.
- * 2. No committed entry is removed. Let e of term t be committed with the help of A's acknowledgement. Then A holds e,
- *    and its last term is at least t. B's last position p is later than A's. If p is of term t, then so is A's last
- *    entry; both logs are prefixes of the log of t's leader, B's is longer, and nothing is removed. If p is of a later
- *    term u, then u's leader had e when it was elected, by the usual induction over terms (Raft §5.4.3). Its only step
- *    about a voter is "it still had e when it voted for u", and this argument extends it to voters that have fetched
- *    entries. So B's log, which equals the log of u's leader up to p, contains e. The same holds when a leader commits
- *    e later by counting an earlier acknowledgement.
- * 3. A may remove entries of the current term that it acknowledged and that could not commit by themselves (below the
- *    leader's no-op), and the leader of this term would still count them. So A starts a new term in the same write.
- *    That leader, if it still exists, learns of the new term from A's first answer.
- * 4. A's log only becomes newer, in the order that elections compare. So the votes that A gave remain justified
- *    (transition-laws.ts).
+ * 1. Log Matching holds. The entries keep their index and term, and follow an entry that both logs contain. So A's log
+ *    equals B's log up to the last fetched entry. No fetched entry has a term above A's current term. If A fetched an
+ *    entry of the current term, A refuses all candidates in that term, because their logs are older.
+ * 2. No committed entry is removed. Suppose that entry e of term t is committed with A's acknowledgement. Then A has e,
+ *    and A's last term is at least t. B's last entry p is newer than A's last entry. There are two cases:
+ *    - p has term t. Then both logs are prefixes of the log of t's leader, and B's log is longer. Nothing is removed.
+ *    - p has a later term u. Then u's leader had e when it was elected, by induction over terms (Raft §5.4.3). That
+ *      proof needs voters to keep e until they vote, which this argument shows for voters that fetched entries. B's log
+ *      equals the log of u's leader up to p, so B's log contains e.
+ *    The argument also holds if a leader commits e later by counting an earlier acknowledgement.
+ * 3. A may remove entries that it acknowledged to the current leader but that could not be committed yet, because they
+ *    precede the leader's no-op. That leader would still count A's acknowledgement. So whenever A removes entries, it
+ *    starts a new term in the same write. A's next reply makes the old leader step down.
+ * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid. transition-laws.ts checks
+ *    this invariant.
  *
- * Fetching begins only in the second pre-vote round without a leader, and only if the voters that refused A solely for
- * its log would give A a quorum. A has one pull in flight at a time, a reply is at most as large as an append, and a
- * lost pull is repeated in the next round.
+ * A starts fetching no earlier than its second pre-vote round without a leader (`ROUNDS_ALONE_MIN`), and only if a
+ * newer log would win it a quorum. A has one pull request in flight at a time, and repeats a lost request in the next
+ * round. A reply is at most as large as an append.
  *
- * A voter that has compacted what A lacks cannot help, so A asks the next one. If all have, A gives up, because only
- * leaders offer snapshots. The cluster then waits until another connection works.
+ * If a voter has compacted the entries that A lacks, A asks the next voter. If all voters have compacted them, A gives
+ * up, because only leaders offer snapshots. The cluster then has no leader until another connection recovers.
  */
 const ROUNDS_ALONE_MIN = 2;
 
@@ -88,8 +89,8 @@ export function onPullReply(core: Core, message: PullReply, now: Millis): void {
   const { prev, entries } = message;
   if (entries.length === 0 && prev.index === 0) return askAnother(core, message.from);
   if (!isSame(prev, catchUp.asked) && core.log.termAt(prev.index) !== prev.term) {
-    // The two logs already differ at `prev`. Pull again from the last position that both logs can contain, so that each
-    // pull moves further back in the log.
+    // This node's log differs from the voter's log at `prev`. Ask again from the last earlier position at which the
+    // logs can match.
     const asked = core.log.lastWithTermAtMost(prev.index, prev.term);
     return asked === null ? giveUp(core) : ask(core, { ...catchUp, asked, pulled: [] });
   }
@@ -104,9 +105,9 @@ export function onPullReply(core: Core, message: PullReply, now: Millis): void {
 }
 
 /**
- * Buffers pulled entries and pulls more. The buffered entries end before this node's log does, so storing them now
- * would make the log older. Gives up if the buffer exceeds `uncommittedBytesMax`, the most that a leader may leave
- * uncommitted.
+ * Buffers the entries fetched from a voter so far, and requests more. The entries cannot be stored yet, because they
+ * would not make this node's log more up to date. Gives up if the buffer exceeds `uncommittedBytesMax`, which is the
+ * limit for a leader's uncommitted entries.
  */
 function keepForLater(core: Core, catchUp: CatchUp): void {
   let bytes = 0;
@@ -130,7 +131,7 @@ function ask(core: Core, catchUp: CatchUp): void {
   core.outbox.push({ type: 'pull', from: core.id, to: catchUp.from, term: core.term, after: catchUp.asked });
 }
 
-/** Tries the next voter, because the voter `than` has compacted the entries that this node needs. */
+/** Asks another voter for the missing entries. `than` is the previous voter, which has compacted those entries. */
 function askAnother(core: Core, than: MemberId): void {
   if (core.role.kind !== 'preCandidate') return;
   core.role.ahead.set(than, null);

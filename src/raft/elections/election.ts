@@ -7,8 +7,9 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
 /**
- * How many election timeouts a follower tolerates during which the leader's messages arrive only with a delay, as they
- * do behind a large value on a slow link. After that time the follower grants votes to other candidates.
+ * How long a follower keeps supporting a leader whose messages all arrive late, in election timeouts. Messages arrive
+ * late when they are queued behind a large value on a slow link. After this time the follower may vote for another
+ * node.
  */
 const LATE_ELECTION_TIMEOUTS = 3;
 
@@ -18,8 +19,8 @@ export function onElectionTimer(core: Core, now: Millis): void {
   if (!hinted && now < Math.max(core.electionDeadline, core.listensUntil)) return;
   core.hintDeadline = null;
   if (core.role.kind === 'candidate') learnFromSilence(core, core.role, now);
-  // An early attempt, made as soon as a starting node is connected to a quorum, does not restart the election timer.
-  // The peers may not be ready to vote yet, and the regular attempt should then not be delayed.
+  // A starting node tries an election early, as soon as it is connected to a quorum. That attempt leaves the election
+  // timer running, so that it does not delay the regular attempt if the peers are not ready to vote yet.
   const isEarly = core.met !== null && now < core.electionDeadline;
   core.met = null;
   if (!isEarly) restartElectionTimer(core, now);
@@ -45,9 +46,11 @@ function reasonToStand(core: Core, hinted: boolean, isEarly: boolean, now: Milli
 }
 
 /**
- * Returns why this node may not stand for election, or null if it may. The node must be a voter in the newest or in the
- * committed membership: while its removal is not committed, it may be the only node with the newest log. Its disk must
- * also work, or its vote could not become durable and it would only raise terms.
+ * Returns why this node may not start an election, or null if it may. There are two requirements:
+ *
+ * - The node must be a voter in the newest membership or in the committed membership. A node whose removal is not
+ *   committed yet still qualifies, because it may be the only node with an up-to-date log.
+ * - The node's disk must not be stuck. A candidate that cannot store its vote can never win.
  */
 function obstacleToCampaign(core: Core, now: Millis): string | null {
   const voter =
@@ -77,13 +80,13 @@ function learnFromSilence(core: Core, role: Candidate, now: Millis): void {
 }
 
 /**
- * Returns why this node must refuse to help `asker` depose the leader, or null if it may help. A follower that has
- * heard its leader within the minimum election timeout ignores candidates (thesis §4.2.3). So does a leader, because
- * CheckQuorum has just confirmed it. A follower makes three exceptions:
+ * Returns why this node must refuse to help `asker` replace the current leader, or null if it may help. A leader always
+ * refuses. A follower refuses if it has heard from its leader within the minimum election timeout (thesis §4.2.3),
+ * except in three cases:
  *
- * - The request comes from the leader itself, which must therefore have restarted.
- * - The connection to the leader is closed, so the leader is probably gone.
- * - The leader's messages have long been arriving late. They stop this node from standing, but not from voting.
+ * - `asker` is the leader itself, which therefore no longer leads.
+ * - The connection to the leader is closed, so the leader is probably down.
+ * - The leader's messages have been arriving late for several election timeouts, so they may be stale.
  */
 export function reasonToKeepLeader(core: Core, asker: MemberId, now: Millis): string | null {
   if (core.role.kind === 'leader') return 'this node leads';
@@ -99,8 +102,8 @@ export function reasonToKeepLeader(core: Core, asker: MemberId, now: Millis): st
 }
 
 /**
- * Answers a pre-vote request, without changing term or vote. A grant postpones this node's own early election attempt,
- * and may withdraw its own pre-vote (`givesWay`).
+ * Answers a pre-vote request, without changing this node's term or vote. If this node grants the request, it postpones
+ * any early election that it has scheduled, and may abandon its own pre-vote round (see `givesWay`).
  */
 export function onPreVote(core: Core, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
@@ -122,8 +125,8 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
     granted,
     ahead: free && !granted ? core.log.last : null,
   });
-  // Ask the sender for its pre-vote now instead of in the next round. Its log is older, so it would vote for this node,
-  // and it has probably just become reachable again.
+  // This node is a pre-candidate too, and has the newer log. Ask the sender for its pre-vote now instead of in the next
+  // round: the sender would grant it, and may have been unreachable when this round began.
   if (free && !granted && core.role.kind === 'preCandidate') askForPreVote(core, message.from);
   if (!granted || !givesWay(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: the peer goes first');
@@ -135,10 +138,9 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
 }
 
 /**
- * Whether this node withdraws its pre-vote in favour of `asker`. When a round trip is longer than the time between two
- * nodes' pre-votes, both nodes would win their pre-votes and split the votes, term after term. So the node with the
- * higher id withdraws. It does so only once per term, because `asker` may be unable to reach a quorum and would then
- * block elections forever.
+ * Whether this node abandons its own pre-vote round in favour of `asker`. If two nodes start pre-votes within one round
+ * trip, both can win them and then split the real vote, term after term. So the node with the higher id yields. It
+ * yields only once per term, because an `asker` that cannot reach a quorum would otherwise block elections forever.
  */
 function givesWay({ role, term, gaveWayIn, id }: Core, asker: MemberId): boolean {
   return role.kind === 'preCandidate' && role.catchUp === null && gaveWayIn !== term && asker < id;
@@ -161,7 +163,10 @@ function olderLog({ log }: Core, theirs: Position): string | null {
   return `its log ends at entry ${theirs.index} of term ${theirs.term}, this node's at entry ${index} of term ${term}`;
 }
 
-/** Gives one vote in a term, to the first candidate whose log is at least as new (Raft §5.2, §5.4.1). */
+/**
+ * Answers a vote request. Grants at most one vote per term, to the first candidate whose log is at least as up to date
+ * as this node's log (Raft §5.2, §5.4.1).
+ */
 export function onVote(core: Core, message: Vote, now: Millis): void {
   const { role } = core;
   const { term, from: peer } = message;
@@ -181,7 +186,7 @@ export function onVote(core: Core, message: Vote, now: Millis): void {
   restartElectionTimer(core, now);
 }
 
-/** Returns why this node has no vote left for the candidate in this term, or null if it has. */
+/** Returns why this node's vote in this term is not available to `candidate`, or null if it is available. */
 function voteGivenAway({ role, votedFor, leader }: Core, candidate: MemberId): string | null {
   if (role.kind === 'candidate') return 'this node is a candidate itself';
   if (role.kind === 'leader') return 'this node leads';
@@ -223,8 +228,8 @@ export function onTimeoutNow(core: Core, message: TimeoutNow, now: Millis): void
 }
 
 /**
- * Called after each completed write; acts if this node's vote has become durable. A candidate only now counts its own
- * vote and restarts its election timer. A follower that voted for another node restarts its timer too, so that the
+ * Continues an election once this node's vote is durable. Called after each completed write. A candidate counts its own
+ * vote and restarts its election timer. A follower that voted for another node also restarts its timer, so that the
  * winner has time to send its first heartbeat.
  */
 export function onVoteDurable(core: Core, now: Millis): void {
@@ -272,7 +277,10 @@ function countVotes(core: Core, role: Candidate, now: Millis): void {
   else becomeFollower(core, core.term, null, now);
 }
 
-/** Queues pending pre-vote requests, and the vote requests and grants whose vote has become durable. */
+/**
+ * Adds pending election messages to the outbox. Pre-vote requests are added at once. Vote requests and granted votes
+ * are added only after this node's vote is durable.
+ */
 export function speakOfElection(core: Core): void {
   switch (core.role.kind) {
     case 'preCandidate':

@@ -21,8 +21,8 @@ export function hearLeader(core: Core, leader: MemberId, now: Millis): Follower 
   core.met = null;
   core.roundsAlone = 0;
   restartElectionTimer(core, now);
-  // While the connection to the leader is reported closed, start an election after only a few missed heartbeats. While
-  // the connection is open, the usual election timeout applies.
+  // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise
+  // the normal election timeout applies.
   if (core.linksDown.has(leader)) scheduleHint(core, HINT_HEARTBEATS, now);
   else core.hintDeadline = null;
   return follower;

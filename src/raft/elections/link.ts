@@ -5,14 +5,15 @@ import { HINT_HEARTBEATS, scheduleHint } from './timing.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
- * Handles a connection to a peer that opened or closed. This only brings an election or a probe forward; it never
- * affects the result.
+ * Handles a connection to a peer that opened or closed. These events only make the node react sooner than its timers
+ * would. Raft's safety does not depend on them.
  *
- * - A follower whose connection to the leader closes stands for election within a heartbeat interval, unless it hears
- * the leader on another connection first.
- * - A leader whose connection to a peer opens probes the peer's log at once, because appends may have been lost.
- * - A node that has just started and is connected to a quorum will hear a leader soon if there is one. If it hears
- * none, the voters stand one after another, so a starting cluster does not wait for an election timeout.
+ * - If a follower's connection to the leader closes, the follower starts an election within one heartbeat interval,
+ *   unless it first hears from the leader on another connection.
+ * - If a leader's connection to a peer opens, the leader checks at once where their logs match, because appends may
+ *   have been lost.
+ * - If a starting node is connected to a quorum but hears from no leader, it starts an election early. So a new cluster
+ *   does not wait for an election timeout.
  */
 export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): void {
   if (up) {
@@ -20,8 +21,8 @@ export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): vo
     if (core.met !== null) meet(core, core.met, peer, now);
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
-    // Never probe below the log's base, which would offer a snapshot: a peer that has not answered yet has `match` 0,
-    // but may have the whole log.
+    // Do not probe compacted entries, because the leader would then offer a snapshot. `match` is 0 for a peer that has
+    // not answered yet, even if the peer has the whole log.
     progress?.probe(Math.max(progress.match, core.log.baseIndex) + 1);
     return;
   }
@@ -43,9 +44,9 @@ function meet(core: Core, met: Set<MemberId>, peer: MemberId, now: Millis): void
 }
 
 /**
- * Counts a partly transferred large message as a sign of life from the peer. A value of 1 MiB takes longer than an
- * election timeout at 10 Mbit/s, and heartbeats and replies are queued behind it. Without this rule, followers would
- * depose the leader each time it sends such an append, or the leader would consider itself stuck.
+ * Treats the peer as alive while a large message to or from it is still being transferred. At 10 Mbit/s, a value of
+ * 1 MiB takes longer than an election timeout, and heartbeats and replies are queued behind it. Without this rule, each
+ * such append would make followers start an election, or make the leader step down.
  */
 export function onArriving(core: Core, peer: MemberId, now: Millis): void {
   if (core.role.kind === 'follower' && core.leader === peer) hearLeader(core, peer, now);
@@ -53,8 +54,8 @@ export function onArriving(core: Core, peer: MemberId, now: Millis): void {
   const progress = core.role.peers.get(peer);
   if (progress === undefined || progress.hasForgotten) return;
   progress.contactAt = now;
-  // Count the transfer as replication progress only if the peer's replies are overdue. A peer that answered a recent
-  // append has received all earlier appends, so a slow link cannot be what stalls the commit.
+  // A leader steps down if replication makes no progress. Count the flowing data as progress only if the peer's replies
+  // are overdue. If the peer replies on time, a stalled commit is not caused by a slow link.
   const isHeldUp = now - progress.heardAt >= core.options.electionTimeoutMaxMs;
   if (progress.inFlight > 0 && isHeldUp) core.role.progressAt = now;
 }

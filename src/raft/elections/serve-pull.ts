@@ -6,13 +6,13 @@ import type { Pull } from '../contract/message.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
 /**
- * Sends log entries to a pre-candidate that lacks them (catch-up.ts). The reply promises nothing and changes no durable
- * state. A node that hears from a leader does not reply, because the leader will send the entries.
+ * Sends log entries to a pre-candidate that needs them to win an election (catch-up.ts). Replying changes no durable
+ * state. A node that hears from a leader ignores the request, because the leader will send the entries.
  */
 export function onPull(core: Core, message: Pull, now: Millis): void {
   if (reasonToKeepLeader(core, message.from, now) !== null) return;
   const asked = message.after;
-  // Find the last position up to `asked` that both logs can contain.
+  // Find the last position at or before `asked` at which the two logs can match.
   const prev = core.log.lastWithTermAtMost(asked.index, asked.term);
   if (prev === null) return answer(core, message.from, asked, { index: 0, term: 0 }, []);
   if (prev.index === core.log.lastIndex) return answer(core, message.from, asked, prev, []);
@@ -24,7 +24,10 @@ export function onPull(core: Core, message: Pull, now: Millis): void {
   answer(core, message.from, asked, prev, entries);
 }
 
-/** Requests from storage the entries for a pending pull reply that are no longer in memory, one range at a time. */
+/**
+ * Requests a storage read if a pre-candidate has asked for entries that are no longer in memory. At most one read is
+ * requested for each pull request.
+ */
 export function orderPulled(core: Core, fetches: Fetch[]): void {
   const { serving } = core;
   if (serving === null || serving.fetch !== null) return;
@@ -40,7 +43,10 @@ export function orderPulled(core: Core, fetches: Fetch[]): void {
   fetches.push({ fetch: serving.fetch, purpose: 'election', from, to, bytesMax });
 }
 
-/** Answers a pull with the entries read from storage, unless they were truncated or compacted during the read. */
+/**
+ * Sends the entries read from storage to the pre-candidate that asked for them. Sends nothing if the entries were
+ * truncated or compacted during the read.
+ */
 export function onPullFetched(core: Core, serving: ServedPull, entries: readonly Entry[]): void {
   core.serving = null;
   if (entries.length === 0) return;

@@ -3,25 +3,26 @@ import type { Progress } from '../state/progress.ts';
 import type { Millis } from '../contract/types.ts';
 
 /**
- * How many election timeouts a leader tolerates without progress on its disk or commit index before it gives up
- * leadership. Below 2 a slow sync would cost an election. With a much higher value a stuck leader would block the
- * cluster for long.
+ * How many election timeouts a leader may go without progress on its disk or its commit index before it gives up
+ * leadership (a "gray failure"). With a value below 2, one slow sync would cause an election. With a much higher value,
+ * a stuck leader would block the cluster for a long time.
  */
 export const GRAY_ELECTION_TIMEOUTS = 3;
 
 /**
- * How many heartbeat intervals a follower waits for the leader before an early election, when its connection to the
- * leader is closed. More than 1, because heartbeats may still arrive on the connection that the leader opened.
+ * How many heartbeat intervals a follower waits before it starts an early election, when its connection to the leader
+ * is closed but it has just heard from the leader. The value is above 1, because heartbeats may keep arriving on the
+ * second connection, which the leader opened.
  */
 export const HINT_HEARTBEATS = 2;
 
 /**
  * Restarts the election timer with a random timeout, so that followers do not time out together (Raft §5.2):
  *
- *   a leader is known      [min, max), times the patience for harmless silences (silences.ts)
- *   during an election     [min + 2 P, max + 4 P), where P is how slow votes are to become durable here (pace.ts)
+ *   a leader is known      [min, max), multiplied by up to 3 if heartbeats were often delayed recently (silences.ts)
+ *   no leader is known     [min + 2 P, max + 4 P), where P is the extra time that a slow disk needs per sync (pace.ts)
  *
- * P counts twice, because a voter may have to finish one write before it can write its vote.
+ * The minimum grows by 2 P, because a voter may have to finish another write before it can write its vote.
  */
 export function restartElectionTimer(core: Core, now: Millis): void {
   const [minMs, maxMs] = core.leader === null ? timeoutsInElection(core, now) : timeoutsOfFollower(core, now);
@@ -44,8 +45,8 @@ export function draw(core: Core, span: Millis): Millis {
 }
 
 /**
- * Schedules an early election attempt after `heartbeats` heartbeat intervals. A random delay of up to one more interval
- * keeps two followers from standing at the same time.
+ * Schedules an election attempt ahead of the election timeout, after `heartbeats` heartbeat intervals. A random delay
+ * of up to one more interval keeps two followers from starting at the same time.
  */
 export function scheduleHint(core: Core, heartbeats: number, now: Millis): void {
   const { heartbeatMs } = core.options;
@@ -53,8 +54,8 @@ export function scheduleHint(core: Core, heartbeats: number, now: Millis): void 
 }
 
 /**
- * Returns the time of the core's next timer, at which the runtime must step `wake`. The time is at most an election
- * timeout from now, so that the runtime needs no case for "never".
+ * Returns when the next timer expires, so that the caller can pass a `wake` input then. The result is at most one
+ * election timeout from now, so the caller never has to handle "no timer".
  */
 export function nextWake(core: Core, now: Millis): Millis {
   const { electionTimeoutMaxMs, heartbeatMs } = core.options;
@@ -72,9 +73,9 @@ export function nextWake(core: Core, now: Millis): Millis {
 }
 
 /**
- * Returns when the leader must send the peer the commit index in an empty append; Infinity if none is due. Until then
- * the leader waits for a regular append to carry the index. For a client that puts one value after another, waiting
- * saves a message and an event-loop turn at each follower.
+ * Returns when the leader must send an empty append to tell the peer the new commit index; Infinity if the peer needs
+ * no update. The delay gives the next regular append a chance to carry the index. When a client writes one value after
+ * another, this saves one message per write and follower.
  */
 export function commitDueAt({ committed, log, options }: Core, peer: Progress): Millis {
   if (peer.state !== 'replicate' || committed <= peer.commitSent || log.isCompacted(peer.next))
@@ -88,9 +89,9 @@ export function hedgeAt({ options }: Core, leader: Leader, now: Millis): Millis 
 }
 
 /**
- * Returns the time at which this leader counts as stuck unless it makes progress. That is `GRAY_ELECTION_TIMEOUTS`
- * after its oldest unfinished write was issued, or after its uncommitted entries last made progress towards a quorum.
- * Infinity for a leader without peers, which has no successor.
+ * Returns the time at which this leader counts as stuck and must give up leadership. A leader is stuck if a disk write
+ * is unfinished, or its uncommitted entries make no progress, for `GRAY_ELECTION_TIMEOUTS` election timeouts. Returns
+ * Infinity for a leader without peers, because no other node could take over.
  */
 export function stuckAt(core: Core, leader: Leader): Millis {
   if (leader.peers.size === 0) return Infinity;

@@ -20,7 +20,7 @@ export function transfer(core: Core, ref: Ref, to: MemberId | null, now: Millis)
     core.handover.refs.push(ref);
     return;
   }
-  // A transfer to another target replaces the earlier one.
+  // Fail any transfer in progress, because this request names a different target.
   if (core.handover !== null) endHandover(core, false);
   begin(core, target, [ref], now);
 }
@@ -33,7 +33,10 @@ function begin(core: Core, to: MemberId, refs: Ref[], now: Millis): void {
   core.handover = { to, refs, deadline: now + core.options.electionTimeoutMaxMs, askedAt: -Infinity };
 }
 
-/** Returns the recently heard voter with the highest match index, or null. In a tie the first in `peers` wins. */
+/**
+ * Returns the voter with the highest match index among those that are connected and answered recently; null if there is
+ * none. In a tie, the voter that comes first in `leader.peers` wins.
+ */
 function bestSuccessor(core: Core, leader: Leader, now: Millis): MemberId | null {
   let best: MemberId | null = null;
   let bestMatch = -1;
@@ -94,9 +97,9 @@ function settle(core: Core, refs: readonly Ref[], ok: boolean): void {
 }
 
 /**
- * Gives up leadership when this leader sends heartbeats but makes no progress, because a disk write or the commit of
- * its oldest entry is stuck. The leader first tries a leadership transfer. If that fails, it steps down and does not
- * stand for one extra election timeout.
+ * Gives up leadership if this leader is stuck: it still sends heartbeats, but a disk write does not finish or its
+ * oldest entry does not commit. The leader first tries a leadership transfer. If the transfer fails, it steps down and
+ * delays its own next election by one election timeout.
  */
 export function abdicateWhenStuck(core: Core, leader: Leader, now: Millis): void {
   if (now < stuckAt(core, leader)) {
@@ -106,7 +109,10 @@ export function abdicateWhenStuck(core: Core, leader: Leader, now: Millis): void
   abdicate(core, leader, now, 'neither its disk nor its oldest entry has made progress');
 }
 
-/** Transfers leadership, or else steps down, once this leader's own removal is committed. Called after each step. */
+/**
+ * Gives up leadership once this leader's removal from the voters is committed. The leader tries a leadership transfer
+ * first, and steps down if that fails. Called after each step.
+ */
 export function retireWhenLeft(core: Core, now: Millis): void {
   if (core.role.kind === 'leader' && hasLeft(core))
     abdicate(core, core.role, now, 'it is no longer a member');

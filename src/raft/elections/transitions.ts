@@ -32,9 +32,11 @@ export function newFollower(now: Millis): Follower {
 }
 
 /**
- * Makes this node a follower in `term`. Restarts the election timer only if this node was the leader: otherwise a
- * candidate that cannot win would, with each new term, delay a node that can. Clears the vote only for a higher term,
- * so that this node never votes twice in one term.
+ * Makes this node a follower in `term`. The vote is cleared only if `term` is higher than the current term, so that
+ * this node never votes twice in one term.
+ *
+ * The election timer restarts only if this node was the leader. If every new term restarted the timer, a candidate that
+ * cannot win could keep delaying a node that can.
  */
 export function becomeFollower(core: Core, term: Term, leader: MemberId | null, now: Millis): Follower {
   invariant(term >= core.term, 'terms never fall');
@@ -99,7 +101,10 @@ export function becomeCandidate(
   return role;
 }
 
-/** Appends a no-op at once, so that the new leader learns what is committed (thesis §6.4). */
+/**
+ * Makes this node the leader and appends a no-op entry. Committing the no-op tells the new leader which earlier entries
+ * are committed (thesis §6.4).
+ */
 export function becomeLeader(core: Core, now: Millis): Leader {
   const { durable } = core.writes;
   invariant(core.role.kind === 'candidate', 'only a candidate becomes leader');
@@ -128,8 +133,8 @@ export function becomeLeader(core: Core, now: Millis): Leader {
 }
 
 /**
- * Returns how long the peers took to answer a request sent at `askedAt`, capped at the election timeout. A longer time
- * means that this process itself was paused, perhaps for hours, which must not extend its timeouts.
+ * Returns how long the peers took to answer a request sent at `askedAt`. Callers extend timeouts by this time. It is
+ * capped at one election timeout, because a longer time means that this process was paused, perhaps for hours.
  */
 function distanceMs({ options }: Core, askedAt: Millis, now: Millis): Millis {
   return Math.min(now - askedAt, options.electionTimeoutMaxMs);
@@ -153,7 +158,7 @@ function leaveLeadership(core: Core, leader: Leader, now: Millis): void {
   restartElectionTimer(core, now);
 }
 
-/** Steps down, and does not stand for election for one more election timeout, so that another node can win. */
+/** Steps down and delays this node's next election by one election timeout, so that another node can win. */
 export function stepDownQuietly(core: Core, now: Millis): void {
   becomeFollower(core, core.term, null, now);
   restartElectionTimer(core, now + core.options.electionTimeoutMaxMs);

@@ -2,7 +2,7 @@ import { invariant } from '../contract/assert.ts';
 import type { Core, Leader } from '../state/core.ts';
 import { membersOf } from '../members/quorum.ts';
 
-/** Checks invariants of one state after every step. They are cheap and are checked in production too. */
+/** Checks the cheap invariants of the current state. Runs after every step, in production too. */
 export function checkState(core: Core): void {
   const { log, writes } = core;
   invariant(log.baseIndex <= core.applied, 'only applied entries are compacted');
@@ -25,7 +25,7 @@ function checkLeadership(core: Core, leader: Leader): void {
   invariant(leader.noopIndex <= core.log.lastIndex, 'a leader never loses its own entries');
 }
 
-/** Checks the expensive invariants of one state. Used only in tests and the simulator. */
+/** Checks the expensive invariants of the current state. Used only in tests and the simulator. */
 export function checkStateThoroughly(core: Core): void {
   checkTail(core);
   if (core.role.kind === 'leader') checkPeers(core, core.role);
@@ -61,8 +61,8 @@ function checkPeers(core: Core, leader: Leader): void {
     invariant(peer.match < peer.next, 'the next entry is beyond what matches');
     invariant(peer.next <= core.log.lastIndex + 1, 'the next entry is at most one beyond the log');
     invariant(peer.match <= core.log.lastIndex, 'a match is inside the log');
-    // Compare with the leader's newest barrier, not with `peer.readSeqSent`: a member that was removed and added again
-    // may confirm a barrier that it received before its removal.
+    // `peer.readSeq` is the newest ReadIndex round that the peer has confirmed. It may exceed `peer.readSeqSent` if the
+    // peer was removed and added again, so compare it with the leader's newest round instead.
     invariant(peer.readSeq <= leader.reads.latest, 'only a barrier of this leader is confirmed');
   }
 }

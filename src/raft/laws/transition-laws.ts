@@ -5,7 +5,10 @@ import { quorumMin } from '../members/quorum.ts';
 import { checkStateThoroughly } from './state-laws.ts';
 import type { LogIndex, MemberId, Term } from '../contract/types.ts';
 
-/** The values from before a step that `checkTransition` compares. Each node reuses one such object for all steps. */
+/**
+ * A copy of parts of the state, taken before a step so that `checkTransition` can compare it with the state after the
+ * step. Each node reuses one such object for all steps.
+ */
 export interface Before {
   term: Term;
   votedFor: MemberId | null;
@@ -54,7 +57,10 @@ export function remember(before: Before, core: Core): Before {
   return before;
 }
 
-/** Checks that a step decreased no term or cursor and changed no vote or committed entry. Runs in production too. */
+/**
+ * Checks the invariants of one step: for example, the term and the commit index never decrease, and committed entries
+ * never change. Runs in production too.
+ */
 export function checkTransition(before: Before, core: Core): void {
   invariant(core.term >= before.term, 'terms never fall');
   invariant(core.committed >= before.committed, 'commit never goes back');

@@ -2,14 +2,14 @@ import { invariant } from '../contract/assert.ts';
 import type { Entry } from '../contract/entry.ts';
 import type { LogIndex } from '../contract/types.ts';
 
-/** Memory counted for an entry beside its payload, in bytes, so that empty entries are bounded too. */
+/** Bytes added to each entry's payload size when memory is counted, so that size limits also bound empty entries. */
 export const ENTRY_OVERHEAD_BYTES = 32;
 
 export function entryBytes(entry: Entry): number {
   return ENTRY_OVERHEAD_BYTES + (entry.kind === 'command' ? entry.data.length : 0);
 }
 
-/** Minimum number of unused slots at the start of the array before the entries are copied into a new array. */
+/** The array is not shrunk until at least this many slots at its start are unused, to avoid frequent copying. */
 const HEAD_SLACK = 1024;
 
 /**
@@ -27,7 +27,7 @@ export class EntryTail {
     this.#first = first;
   }
 
-  /** The first index in memory; one beyond the log's last when nothing is. */
+  /** The index of the first cached entry. If the cache is empty, this is the log's last index plus one. */
   get first(): LogIndex {
     return this.#first;
   }
@@ -75,7 +75,7 @@ export class EntryTail {
     if (index < this.#first) this.#first = index;
   }
 
-  /** Removes entries up to `through`, oldest first, until at most `bytesMax` remain. */
+  /** Evicts the oldest entries until at most `bytesMax` bytes remain. Never evicts an entry after index `through`. */
   evict(through: LogIndex, bytesMax: number): void {
     while (this.#bytes > bytesMax && this.#first <= through && this.#first < this.end) {
       this.#bytes -= entryBytes(this.get(this.#first));

@@ -14,8 +14,8 @@ export interface Unwritten {
 }
 
 /**
- * The log of one node: the terms and memberships of all entries, and the newest entries themselves. Entries up to the
- * base are compacted: they are contained in snapshots, and only the base's own position is known.
+ * The Raft log of one node. Memory holds the terms and memberships of all entries, but only the newest entries
+ * themselves (the tail). The log begins after `base`, the last entry that was compacted into a snapshot.
  *
  *   base ─────────── tail.first ─────────── written ─────────── last
  *   on disk only     on disk and in memory  in memory only
@@ -39,7 +39,7 @@ export class RaftLog {
     this.#written = durable.last.index;
   }
 
-  /** The last position that was compacted. */
+  /** The index and term of the last compacted entry. */
   get base(): Position {
     return this.#terms.base;
   }
@@ -69,12 +69,12 @@ export class RaftLog {
     return this.#tail.bytes;
   }
 
-  /** The newest membership, which is in force, committed or not (Raft §6). */
+  /** The newest membership in the log. It applies even if its entry is not committed yet (Raft §6). */
   get membership(): Membership {
     return this.#memberships.latest;
   }
 
-  /** The index of the entry that holds the membership in force. At or below the base if the log holds none. */
+  /** The index at which the current membership took effect. At most `baseIndex` if its entry is not in the log. */
   get membershipIndex(): LogIndex {
     return this.#memberships.latestIndex;
   }
@@ -92,20 +92,24 @@ export class RaftLog {
     return index <= this.#terms.baseIndex;
   }
 
-  /** Returns the position at `index`, which must be in the log or the base. */
+  /** Returns the index and term of the entry at `index`, which must be in the log or be the last compacted entry. */
   positionAt(index: LogIndex): Position {
     const term = this.#terms.termAt(index);
     invariant(term !== null, 'the position is in the log');
     return { index, term };
   }
 
-  /** Returns the last position at or below `index` whose term is at most `term`; null if it is below the base. */
+  /**
+   * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position would lie
+   * before the last compacted entry.
+   */
   lastWithTermAtMost(index: LogIndex, term: Term): Position | null {
     return this.#terms.lastWithTermAtMost(index, term);
   }
 
   /**
-   * Whether `other` is at least as new as the end of this log: the higher term wins, then the longer log (Raft §5.4.1).
+   * Whether a log that ends at `other` is at least as up to date as this log. Compares the last terms first, and then
+   * the last indexes (Raft §5.4.1).
    */
   isUpToDate(other: Position): boolean {
     if (other.term !== this.lastTerm) return other.term > this.lastTerm;
@@ -134,7 +138,7 @@ export class RaftLog {
     this.#truncateFrom = Math.min(index, this.#truncateFrom ?? index);
   }
 
-  /** Removes everything up to `base`, from memory too. */
+  /** Discards all entries up to and including index `base`, with their terms and outdated memberships. */
   compact(base: LogIndex): void {
     this.#terms.compact(base);
     this.#memberships.compact(base);

@@ -3,9 +3,11 @@ import type { Membership, MembershipAt } from '../contract/membership.ts';
 import type { LogIndex } from '../contract/types.ts';
 
 /**
- * The memberships that the log contains, as a stack whose bottom is the membership in force at the log's base. The top
- * is in force from the moment it is appended (Raft §6). One truncation may remove several memberships, so all are kept:
- * after a restart it is unknown which of them were committed.
+ * The memberships in the log, as a stack. The bottom is the membership that applied at the last compacted entry. The
+ * top is the current membership, which applies even before it is committed (Raft §6).
+ *
+ * All memberships are kept, because a truncation may remove several of them, and a restarted node does not know which
+ * of them were committed.
  */
 export class MembershipHistory {
   readonly #stack: MembershipAt[];
@@ -30,7 +32,7 @@ export class MembershipHistory {
     return this.#stack[this.#stack.length - 1]?.index ?? 0;
   }
 
-  /** Returns the membership that is in force for a log that ends at `index`. */
+  /** Returns the newest membership that took effect at or before `index`. */
   at(index: LogIndex): Membership {
     for (let i = this.#stack.length - 1; i >= 0; i -= 1) {
       const each = this.#stack[i];
@@ -56,7 +58,7 @@ export class MembershipHistory {
     this.#latest = top.membership;
   }
 
-  /** Drops the memberships that a newer membership replaced at or below the index `base`. */
+  /** Drops the memberships that are older than the membership in effect at index `base`. */
   compact(base: LogIndex): void {
     const inForce = this.#stack.findLastIndex((each) => each.index <= base);
     this.#stack.splice(0, inForce);

@@ -2,16 +2,16 @@ import { invariant } from '../contract/assert.ts';
 import type { LogIndex, Position, Term, TermRun } from '../contract/types.ts';
 
 /**
- * The terms of all entries, run-length encoded, so that no decision needs the disk. The first run begins at the base,
- * whose term is still known; terms below it are not.
+ * The terms of all log entries, run-length encoded, so that looking up a term never needs the disk. The first run
+ * begins at the base, which is the last compacted entry. The terms of earlier entries are unknown.
  *
  *   index   0 1 2 3 4 5 6      runs  {from 0, term 0} {from 1, term 1} {from 4, term 3} {from 6, term 4}
  *   term    0 1 1 1 3 3 4
  *
  *   compacted up to 4          runs  {from 4, term 3} {from 6, term 4}
  *
- * Invariants: `from` and `term` both increase strictly; there is at least one run. Lookups are binary searches. There
- * is one run for each term with a leader, which is few even after years.
+ * Invariants: `from` and `term` both increase strictly, and there is at least one run. Lookups are binary searches.
+ * Only a term with a leader adds a run, so the list stays short even after years.
  */
 export class TermRuns {
   readonly #runs: TermRun[];
@@ -25,7 +25,7 @@ export class TermRuns {
       'a log has runs exactly when it has entries',
     );
     invariant(first === undefined || first.from === base.index + 1, 'the first run follows the base');
-    // The base is a run of its own, unless the entries after it have the same term.
+    // The first run starts at `base`, the last compacted entry. Merge it with `runs[0]` if both have the same term.
     this.#runs = [{ from: base.index, term: base.term }, ...runs.slice(first?.term === base.term ? 1 : 0)];
     let previous: TermRun = { from: base.index - 1, term: base.term - 1 };
     for (const run of this.#runs) {
@@ -36,7 +36,7 @@ export class TermRuns {
     this.#lastIndex = lastIndex;
   }
 
-  /** The last position that was compacted. */
+  /** The index and term of the last compacted entry. */
   get base(): Position {
     const run = this.#at(0);
     return { index: run.from, term: run.term };
@@ -54,13 +54,16 @@ export class TermRuns {
     return this.#last.term;
   }
 
-  /** Returns the term at `index`; null below the base and beyond the end. */
+  /** Returns the term at `index`; null if `index` is before the last compacted entry or after the end of the log. */
   termAt(index: LogIndex): Term | null {
     if (index > this.#lastIndex) return null;
     return this.#runs[this.#runAt(index)]?.term ?? null;
   }
 
-  /** Returns the last position at or below `index` whose term is at most `term`; null if it is below the base. */
+  /**
+   * Returns the last position with an index ≤ `index` and a term ≤ `term`. Returns null if that position would lie
+   * before the last compacted entry.
+   */
   lastWithTermAtMost(index: LogIndex, term: Term): Position | null {
     const bounded = Math.min(index, this.#lastIndex);
     const end = this.#runAt(bounded);
@@ -76,7 +79,7 @@ export class TermRuns {
     if (term > this.lastTerm) this.#runs.push({ from: this.#lastIndex, term });
   }
 
-  /** Removes every index from `index` on. */
+  /** Discards the terms of all entries from `index` on. */
   truncateFrom(index: LogIndex): void {
     invariant(index > this.baseIndex, 'compacted entries are never truncated');
     if (index > this.#lastIndex) return;
@@ -84,7 +87,7 @@ export class TermRuns {
     while (this.#last.from >= index) this.#runs.pop();
   }
 
-  /** Removes every index below `base`. */
+  /** Discards the terms of all entries before index `base`. */
   compact(base: LogIndex): void {
     const term = this.termAt(base);
     invariant(term !== null, 'the new base is in the log');
@@ -102,8 +105,8 @@ export class TermRuns {
   }
 
   /**
-   * Returns the array position of the run that contains `index`; -1 below the base. The last run is checked first,
-   * because most calls ask about the end of the log.
+   * Returns the array position of the run that contains `index`; -1 if `index` is before the first run. The last run is
+   * checked first, because most calls ask about the end of the log.
    */
   #runAt(index: LogIndex): number {
     if (index >= this.#last.from) return this.#runs.length - 1;

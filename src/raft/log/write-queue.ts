@@ -10,7 +10,7 @@ interface InFlight {
   readonly seq: WriteSeq;
   readonly hardState: HardState;
   readonly issuedAt: Millis;
-  /** The index that is durable once this write is acknowledged. Later truncations lower it. */
+  /** The log will be durable up to this index once storage acknowledges this write. A truncation lowers the index. */
   lastIndex: LogIndex;
 }
 
@@ -41,7 +41,7 @@ export class WriteQueue {
     return this.#durable;
   }
 
-  /** The hard state in the newest write. Later writes need not repeat it. */
+  /** The term and vote that were last handed to storage. Later writes omit them unless they have changed. */
   get lastHardState(): HardState {
     return this.#lastHardState;
   }
@@ -55,15 +55,15 @@ export class WriteQueue {
     return this.#inFlight[0]?.issuedAt ?? null;
   }
 
-  /** Returns the queue's state for fingerprint.ts, without times and sequence numbers. */
+  /** Returns the queue's state without times and sequence numbers, so that the simulator can compare states. */
   inside(): unknown {
     const inFlight = this.#inFlight.map(({ hardState, lastIndex }) => [hardState, lastIndex]);
     return [this.#durable, this.#lastHardState, inFlight];
   }
 
   /**
-   * Records a new write and returns its sequence number. Even a write without entries makes the log durable up to
-   * `lastIndex`, because storage completes writes in order.
+   * Records a new write and returns its sequence number. `lastIndex` is the log's last index now. Storage completes
+   * writes in order, so the log will be durable up to `lastIndex` after this write, even if the write has no entries.
    */
   issue(hardState: HardState, lastIndex: LogIndex, now: Millis): WriteSeq {
     this.#issued += 1;
@@ -78,7 +78,7 @@ export class WriteQueue {
     if (this.#durable.index >= index) this.#durable = { term, votedFor, index: index - 1 };
   }
 
-  /** Cumulative: every write up to `through` is durable. */
+  /** Records that every write with a sequence number up to and including `through` is durable. */
   acknowledge(through: WriteSeq): void {
     invariant(through <= this.#issued, 'storage acknowledges only writes that were issued');
     const count = this.#inFlight.findIndex((write) => write.seq > through);

@@ -3,14 +3,15 @@ import type { Membership } from '../contract/membership.ts';
 import type { MemberId } from '../contract/types.ts';
 
 /**
- * Returns the highest value that a quorum has reached. Used for the match index, read barriers and last contact.
+ * Returns the highest value that a quorum of voters has reached. The leader uses this for match indexes, for ReadIndex
+ * confirmations and for the times of last contact.
  *
  *   values of voters   9 7 4      ->  7    two of three are at 7 or above
- *   values of voters   9 7 4 2    ->  4    three of four
- *   joint membership   the lower value of the two halves, as both must agree (Raft §6); an empty half is ignored
+ *   values of voters   9 7 4 2    ->  4    three of four are at 4 or above
+ *   joint consensus    the lower of the results for the old voters and for the new voters (Raft §6)
  *
- * The values are sorted each time on purpose. There are at most 15, and an incremental version lost its order in
- * another project, which then committed entries without a quorum (openraft, issue 1802).
+ * The values are deliberately sorted on every call, which is cheap for at most 15 values. In openraft, a bug in an
+ * incrementally sorted list committed entries without a quorum (issue 1802).
  */
 export function quorumMin(membership: Membership, valueOf: (id: MemberId) => number): number {
   return Math.min(majorityMin(membership.voters, valueOf), majorityMin(membership.outgoing, valueOf));
@@ -35,7 +36,7 @@ export function isVoter(membership: Membership, id: MemberId): boolean {
   return membership.voters.includes(id) || membership.outgoing.includes(id);
 }
 
-/** Returns all members whose vote is asked for, sorted. */
+/** Returns all voters, sorted. During joint consensus these are both the old and the new voters. */
 export function votersOf(membership: Membership): readonly MemberId[] {
   if (membership.outgoing.length === 0) return membership.voters;
   return union(membership.voters, membership.outgoing);

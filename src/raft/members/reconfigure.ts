@@ -9,16 +9,17 @@ import type { MemberId, Millis } from '../contract/types.ts';
 type Wish = Extract<Input, { type: 'reconfigure' }>;
 
 /**
- * Changes members by joint consensus (Raft §6), whatever the change is. Here D replaces C:
+ * Starts a membership change. Every change of voters uses joint consensus (Raft §6). In this example D replaces C:
  *
- *   in force   ABC            ABD, and ABC with it        ABD                    ABD
- *   log        … 7            8 joint                     9 without the old      9 is committed:
- *   decide     ABC            a majority of each half     ABD                    C is no longer sent the log
+ *   log entry              membership      a decision needs
+ *   7                      ABC             a majority of ABC
+ *   8                      ABC and ABD     a majority of ABC and a majority of ABD
+ *   9, once 8 commits      ABD             a majority of ABD; C receives the log until 9 commits
  *
- * A membership is in force from the moment it is appended, so the next leader continues where its log ends. Changing
- * only learners does not change any majority and takes one entry.
+ * A membership takes effect as soon as it is appended, so a new leader can finish the change from its own log. A change
+ * that affects only learners needs a single entry, because it changes no majority.
  *
- * There is one change at a time, and only after this leader has committed an entry of its own term. Otherwise two
+ * Only one change runs at a time, and only after this leader has committed an entry of its own term. Otherwise two
  * leaders could append different memberships and find majorities without a common voter (Ongaro, "bug in single-server
  * membership changes", raft-dev, 2015).
  */
@@ -36,8 +37,9 @@ export function mayReconfigure({ role, handover, committed, log }: Core): boolea
 }
 
 /**
- * Advances a membership change after a commit. If a joint membership is committed, from any term, appends the final
- * membership without the old voters. If a final membership is committed, stops replicating to removed members.
+ * Continues a membership change once the newest membership entry is committed. After a joint membership, the leader
+ * appends the final membership, even if an earlier leader began the change. After a final membership, the leader stops
+ * replicating to the removed members.
  */
 export function settleMembership(core: Core, leader: Leader, now: Millis): void {
   const { membership, membershipIndex } = core.log;
@@ -62,7 +64,7 @@ function enter(core: Core, leader: Leader, membership: Membership, now: Millis):
   }
 }
 
-/** Returns the membership in force if it changed or became committed since the last drain; otherwise null. */
+/** Returns the current membership if it changed or became committed since the last call; otherwise null. */
 export function takeMembers(core: Core): MembersInForce | null {
   const { committed, log, announcedMembers: told } = core;
   const { membership, membershipIndex: index } = log;

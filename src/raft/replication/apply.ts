@@ -10,8 +10,8 @@ import type { Fetch } from '../contract/io.ts';
 const APPENDS_AT_ONCE = 8;
 
 /**
- * Returns the committed entries that the state machine can apply now: contiguous, and each one once. Only entries that
- * are durable on this node, so that a restart never finds an applied entry missing.
+ * Returns the next committed entries for the state machine, in order and each only once. An entry is returned only
+ * after it is durable on this node, so that a restart never finds an applied entry missing from the log.
  */
 export function takeApply(core: Core, fetches: Fetch[]): readonly Entry[] {
   const ready = handOut(core);

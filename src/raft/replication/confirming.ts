@@ -5,10 +5,10 @@ import { hedgeAt } from '../elections/timing.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
- * Decides which peers are asked whether this node still leads (ReadIndex, thesis §6.4). The answers of a quorum
- * suffice, so only as many peers as make a quorum are asked at first, those that answered most recently. For three
- * nodes this halves the work of a read. If they have not answered after `readHedgeMs`, the others are asked too (hedged
- * requests: Dean and Barroso, "The Tail at Scale", 2013).
+ * Returns a predicate that selects the peers to ask now for a ReadIndex confirmation of leadership (thesis §6.4). At
+ * first the leader asks only enough peers for a quorum, and prefers those that answered most recently. In a cluster of
+ * three nodes this halves the work of a read. If the read is still unconfirmed after `readHedgeMs`, the leader asks the
+ * other peers too (hedged requests: Dean and Barroso, "The Tail at Scale", 2013).
  *
  *   5 nodes, A leads     B and C answered last: asked at once        D and E: asked after `readHedgeMs`
  */
@@ -30,8 +30,8 @@ function likelyQuorum(core: Core, leader: Leader): ReadonlySet<MemberId> {
 }
 
 /**
- * Returns the peers, most recently answering first. In a tie, the peer that confirmed the newer read barrier comes
- * first. Disconnected peers come last.
+ * Returns the peers ordered by their latest answer, most recent first. In a tie, the peer that confirmed the newer
+ * ReadIndex round comes first. Disconnected peers come last.
  */
 function likeliestFirst({ linksDown }: Core, leader: Leader): readonly Progress[] {
   const answeredAt = ({ id, answeredAt: at }: Progress): Millis => (linksDown.has(id) ? -Infinity : at);

@@ -5,8 +5,8 @@ import { storeEntries } from '../state/store-entries.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
 /**
- * After this many heartbeat intervals without a reply, a follower answers an append at once instead of waiting for its
- * disk. More than 1, so that an append usually gets only one reply.
+ * A follower normally replies to an append only after the entries are durable. If it has sent no reply for this many
+ * heartbeat intervals, it sends an extra reply at once. The value is above 1, so that most appends get only one reply.
  */
 const SILENT_HEARTBEATS_MAX = 2;
 
@@ -22,11 +22,11 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
   const known = isKnownAlready(core, follower, message, now);
   storeEntries(core, message.entries);
   const matched = message.prev.index + message.entries.length;
-  // This log also matches the leader's log up to this node's commit index, because every later leader has all committed
-  // entries (Leader Completeness).
+  // `accepted` is the index up to which this log matches the leader's log. It is at least this node's commit index,
+  // because the leader has all committed entries (Leader Completeness).
   follower.accepted = Math.max(follower.accepted, matched, core.committed);
-  // Cap the commit index at `accepted`, not at the end of this log: later entries may be from another leader. This is
-  // the "index of last new entry" in Figure 2 of the Raft paper.
+  // Commit only up to `accepted`, the last index known to match the leader's log. Later entries may be from another
+  // leader. `accepted` is the "index of last new entry" in Figure 2 of the Raft paper.
   core.committed = Math.max(core.committed, Math.min(message.commit, follower.accepted));
   if (!known && !mayWaitForDisk(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
@@ -34,9 +34,9 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
 }
 
 /**
- * Handles the leader's notice that it has compacted the entries which this node needs. If this node's log contains the
- * leader's base after all, the message counts as an empty append after that base. Otherwise the next drain tells the
- * runtime to fetch a snapshot.
+ * Handles the leader's notice that it has compacted entries that this node seems to need. If this node already has the
+ * leader's last compacted entry (`message.base`), it treats the message as a heartbeat. Otherwise the next `drain`
+ * tells the caller to fetch a snapshot.
  */
 export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Millis): void {
   const follower = hearLeader(core, message.from, now);
@@ -50,10 +50,12 @@ export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Mil
 }
 
 /**
- * Records the leader's newest message that was not delayed. On a slow link megabytes may be queued, and they still
- * arrive long after their sender stepped down or stopped. A message counts as delayed if, since the last punctual
- * message, the leader's clock has advanced by less than half as much as this node's clock. So neither a constant
- * latency nor an offset between the clocks matters.
+ * Records the send time of a message from the leader, and updates `follower.inTime` if the message arrived on time.
+ * Late messages do not prove that the leader is alive: on a slow link, queued data keeps arriving long after its sender
+ * has stopped.
+ *
+ * A message is late if, since the last on-time message, the leader's clock has advanced less than half as much as this
+ * node's clock. Comparing elapsed times cancels out both a constant latency and an offset between the clocks.
  */
 function noteSentAt(follower: Follower, sentAt: Millis, now: Millis): void {
   follower.sentAt = Math.max(follower.sentAt, sentAt);
@@ -71,8 +73,9 @@ export function takeSnapshotOffer(core: Core): MemberId | null {
 }
 
 /**
- * Whether an append needs no reply, because it only carries a new commit index and this node has replied within the
- * last half heartbeat interval. Entries that are still unacknowledged are acknowledged when they become durable.
+ * Whether the follower can skip its reply to an append. It can if the append only announces a new commit index, and the
+ * follower has replied within the last half heartbeat interval. Skipping the reply never delays the acknowledgement of
+ * earlier entries, which is sent when they become durable.
  */
 function isKnownAlready(core: Core, follower: Follower, message: Append, now: Millis): boolean {
   return (
@@ -93,13 +96,14 @@ function holds(core: Core, { index, term }: Position): boolean {
 }
 
 /**
- * Refuses an append whose `prev` is not in this log. The hint skips all entries of terms above that of `prev`, since
- * the logs cannot be equal there:
+ * Rejects an append whose `prev` entry is not in this log. The reply has a hint that tells the leader where to retry.
+ * The hint skips this node's entries with a term above `prev.term`, because those cannot match. In the example, entries
+ * are written as index@term:
  *
- *   ours      1@1 2@1 3@2 4@2      the leader asks for 4@3, hint 4@2; it looks below with terms up to 2 in its own log
- *   leader's  1@1 2@1 3@1 4@3      and probes 3@1; the next hint is 2@1, where the logs are equal
+ *   follower  1@1 2@1 3@2 4@2      prev 4@3 is rejected with hint 4@2, so the leader skips its terms above 2
+ *   leader    1@1 2@1 3@1 4@3      prev 3@1 is rejected with hint 2@1, where the logs match
  *
- * The logs are equal at the commit index at the latest, so the hint is never below the base.
+ * The logs always match at the commit index, so the search for a hint never goes past the last compacted entry.
  */
 function reject(core: Core, message: Append): void {
   const hint = core.log.lastWithTermAtMost(message.prev.index, message.prev.term);
@@ -120,7 +124,8 @@ function reject(core: Core, message: Append): void {
 
 /**
  * Whether the reply to an append can wait until the new entries are durable, which saves a second reply. The reply
- * cannot wait if the append has a new read barrier, or if this node has not replied for two heartbeat intervals.
+ * cannot wait if the leader needs it to confirm a read (a new `readSeq`), or if this node has not replied for two
+ * heartbeat intervals.
  */
 function mayWaitForDisk(core: Core, follower: Follower, message: Append, now: Millis): boolean {
   const barrier = message.readSeq > follower.readSeq;
@@ -130,8 +135,8 @@ function mayWaitForDisk(core: Core, follower: Follower, message: Append, now: Mi
 }
 
 /**
- * Acknowledges what is durable and equal to the leader's log. Called at drain, so one answer covers any number of
- * appends and writes.
+ * Acknowledges to the leader the entries that are durable here and match the leader's log. Called once per `drain`, so
+ * one reply covers any number of appends and writes.
  */
 export function acknowledgeAppends(core: Core, now: Millis): void {
   const { role, leader, writes } = core;

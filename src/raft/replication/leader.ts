@@ -11,9 +11,9 @@ import type { MemberId, Millis, Ref } from '../contract/types.ts';
 type Proposal = Extract<Input, { type: 'propose' }>;
 
 /**
- * Steps down if no quorum was heard for an election timeout (thesis §6.2), or for up to three if such silences were
- * harmless recently (silences.ts). Checked before each step, so that a process that was paused finds out before it
- * sends anything.
+ * Steps down if the leader has not heard from a quorum for an election timeout (CheckQuorum, thesis §6.2). The timeout
+ * is up to three times as long if replies were often delayed recently (silences.ts). Runs before each step, so that a
+ * leader whose process was paused steps down before it sends anything.
  */
 export function checkQuorum(core: Core, leader: Leader, now: Millis): void {
   if (now < Math.max(leader.quorumDeadline, core.listensUntil)) return;
@@ -47,8 +47,8 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
   }
   if (!result.accepted && hasLost(peer, result, message.sentAt)) {
     peer.forget();
-    // Restart the progress timer. Without this peer the quorum's match index may be lower, and the other peers'
-    // catching up must count as progress.
+    // Restart the timer that detects stalled replication. Without this peer the quorum's match index may be lower, so
+    // reset that index too. It then counts as progress when the other peers catch up.
     role.quorumMatch = 0;
     role.progressAt = now;
   }
@@ -61,8 +61,8 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
   if (result.accepted) {
     const hasMore = result.match > peer.match;
     peer.accepted(result.match, now);
-    // A peer that acknowledges new entries while more are in flight counts as alive now. On a slow link appends queue
-    // up, so the echoed send time is always old.
+    // Treat the peer as alive now if it acknowledges new entries while more are in flight. The send time that the peer
+    // echoes would be too old, because appends queue up on a slow link.
     if (hasMore && peer.inFlight > 0 && now >= core.listensUntil) peer.contactAt = now;
     advanceCommit(core, role, now);
   } else {
@@ -72,9 +72,9 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
 }
 
 /**
- * Updates when the peer was last known to be alive: the send time of the answered append plus the shortest round trip.
- * The send time alone would depose a leader whose followers are far away. A gap in contact extends future timeouts
- * (silences.ts) only if a quorum was silent, not a single peer.
+ * Updates the time at which the peer was last known to be alive. The estimate is the send time of the answered append
+ * plus the shortest round trip. With the send time alone, a leader with distant followers would step down needlessly.
+ * If this reply ends a period in which no quorum was heard, the period is recorded (silences.ts).
  */
 function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): void {
   peer.roundTripMs = Math.min(peer.roundTripMs, now - peer.answeredAt);
@@ -86,20 +86,20 @@ function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): v
 }
 
 /**
- * Whether the peer rejects entries that it has acknowledged, which means that its disk was rolled back. Within one
- * term, a follower never removes an entry that it has acknowledged to the leader. So a correct peer cannot send this
- * rejection for an append that was sent after the acknowledgement. Replies to a message of an older term have
- * `prevIndex` 0 (dispatch.ts) and do not count.
+ * Whether the rejection shows that the peer has lost entries which it had acknowledged, for example after a disk
+ * rollback. A correct follower keeps acknowledged entries for the whole term. So it never rejects those entries in an
+ * append that the leader sent after the acknowledgement. A `prevIndex` of 0 marks the reply to a message from an older
+ * term (dispatch.ts), which proves nothing.
  */
 function hasLost(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis): boolean {
   return prevIndex > 0 && prevIndex <= peer.match && sentAt > peer.matchedAt;
 }
 
 /**
- * Chooses the next index to probe after a follower rejected an append. The follower's hint is its last position whose
- * term is at most the term of `prev`. The logs cannot match after the leader's last position whose term is at most the
- * hint's term. So each round trip skips a whole term instead of one entry. If the position found is compacted, the
- * follower is offered a snapshot (replication.ts).
+ * Chooses where to retry after a follower rejected an append. The rejection's hint is the follower's last entry that
+ * may match. The leader searches backwards from the hint's index and skips its own entries with a term above the hint's
+ * term, because those cannot match. So each round trip can skip a whole term instead of one entry. If the search
+ * reaches compacted entries, the follower is offered a snapshot (replication.ts).
  */
 function onRejected(core: Core, peer: Progress, rejection: AppendRejected): void {
   if (peer.isStaleRejection(rejection.prevIndex)) return;
@@ -155,8 +155,8 @@ function refuse(core: Core, ref: Ref, reason: RefusalReason, leader: MemberId | 
 }
 
 /**
- * Starts a read (ReadIndex, thesis §6.4). Until the no-op is committed, this leader does not know what its predecessor
- * committed. So the read then waits for the no-op.
+ * Starts a linearizable read (ReadIndex, thesis §6.4). The read index is at least the index of this term's no-op,
+ * because a new leader does not know the true commit index until its no-op is committed.
  */
 export function read(core: Core, ref: Ref): void {
   const { role } = core;

@@ -22,7 +22,7 @@ export class Replication {
   readonly #leader: Leader;
   readonly #now: Millis;
   readonly #fetches: Fetch[];
-  /** Slices of this drain, by their first index. */
+  /** The entries already selected for appends during this `drain` call, keyed by their first index, for reuse. */
   readonly #slices = new Map<LogIndex, Slice>();
   /**
    * Returns true if the leader should ask this peer now to confirm its leadership for pending reads (ReadIndex, thesis
@@ -58,8 +58,8 @@ export class Replication {
   }
 
   /**
-   * Whether to send the peer an append without entries: as a heartbeat, for a new commit index or read barrier, or as a
-   * probe of the peer's log.
+   * Whether to send the peer an append without entries. An empty append serves as a heartbeat, announces a new commit
+   * index, requests a ReadIndex confirmation, or probes where the logs match.
    */
   #mustSpeak(peer: Progress): boolean {
     if (this.#isAwaited(peer)) return true;
@@ -72,8 +72,8 @@ export class Replication {
   }
 
   /**
-   * Tells a peer that it needs a snapshot, since the entries that follow its log are compacted. The message also serves
-   * as heartbeat and carries read barriers, and its answers count as contact.
+   * Tells a peer that it needs a snapshot, because the entries that it lacks are compacted. Like an append, this
+   * message serves as a heartbeat and requests ReadIndex confirmations.
    */
   #offerSnapshot(peer: Progress): void {
     if (!this.#isAwaited(peer)) return;
@@ -114,7 +114,7 @@ export class Replication {
 
   /**
    * Returns the next entries for a peer, from memory or from an earlier storage read. Returns null if the entries are
-   * only on disk; for a peer that is not being probed, a storage read is then requested.
+   * only on disk. In that case it requests a storage read, unless the leader is still probing where the logs match.
    */
   #take(peer: Progress): Slice | null {
     const { log, options } = this.#core;
@@ -122,7 +122,8 @@ export class Replication {
     peer.fetched = null;
     if (fetched?.[0]?.index === next) return sliceOf(fetched);
     if (next < log.tailFirst) {
-      // A probe is likely to be refused, so it goes out without entries and saves a read from disk.
+      // Read from disk only once the logs are known to match. In the probe state the peer will probably reject the
+      // append, so the leader sends it without entries.
       if (peer.state === 'replicate' && peer.fetch === null) this.#order(peer);
       return null;
     }
@@ -154,8 +155,8 @@ function sliceOf(entries: readonly Entry[]): Slice {
 }
 
 /**
- * Receives entries that storage has read for a peer. They are never sent if this node no longer leads, or if the peer's
- * next index has changed meanwhile.
+ * Receives entries that storage has read for a peer. The entries are discarded if this node no longer leads, or if the
+ * peer's next index changed during the read.
  */
 export function onPeerFetched(core: Core, fetch: number, entries: readonly Entry[]): void {
   if (core.role.kind !== 'leader') return;

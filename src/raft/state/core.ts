@@ -11,8 +11,9 @@ import type { LogIndex, MemberId, Millis, Position, ReadSeq, Ref, Term } from '.
 import type { WriteQueue } from '../log/write-queue.ts';
 
 /**
- * The complete state of one node's Raft. `raft.ts` owns it; the modules in `elections`, `replication` and `members`
- * change it. State that only one role needs is in `role` and is dropped when the role ends.
+ * The complete Raft state of one node. `raft.ts` owns it, and the modules in `elections`, `replication` and `members`
+ * change it. State that only one role needs is in `role`, and is dropped when the role changes. `handedOut` is the last
+ * index given to the state machine, and `log.base` is the last compacted entry. These invariants hold:
  *
  *   log.base ≤ applied ≤ handedOut ≤ committed ≤ log.last,  handedOut ≤ writes.durable.index ≤ log.last
  */
@@ -24,9 +25,9 @@ export interface Core {
   readonly pace: Pace;
   readonly silences: Silences;
   term: Term;
-  /** Set at most once in a term, and cleared only by a higher term. Otherwise this node could vote twice. */
+  /** The vote in the current term. It is cleared only when the term increases, so that this node never votes twice. */
   votedFor: MemberId | null;
-  /** The leader of this term; null while unknown. This node itself while it leads. */
+  /** The leader of the current term, which may be this node; null while unknown. */
   leader: MemberId | null;
   role: RoleState;
   committed: LogIndex;
@@ -36,37 +37,43 @@ export interface Core {
   /** The term in which `leaderHeardAt` was set. */
   leaderHeardIn: Term;
   electionDeadline: Millis;
-  /** When the next call into the core is due: the `wakeAt` of the last drain, or the time of the last step since. */
+  /**
+   * When the next `step` is expected at the latest. A much later step means that this process was paused (absence.ts).
+   * `drain` sets this field to its `wakeAt`, and `step` sets it to the current time.
+   */
   wakeAt: Millis;
   /** Election and quorum timeouts are ignored until this time, because this process was paused (absence.ts). */
   listensUntil: Millis;
   /**
-   * Time of an early election attempt, or null. Set when the connection to the leader closes, or when a starting node
-   * becomes connected to a quorum.
+   * When to try an election ahead of the election timeout, or null. Set when the connection to the leader closes, or
+   * when a starting node becomes connected to a quorum.
    */
   hintDeadline: Millis | null;
-  /** Peers connected since the start. Null once this node has heard a leader, voted or stood for election. */
+  /**
+   * The peers that have connected since startup. Once they form a quorum, this node schedules an early election. Null
+   * after this node has heard from a leader, voted or tried an election.
+   */
   met: Set<MemberId> | null;
   /** Pre-vote rounds that this node has started since it last heard a leader. */
   roundsAlone: number;
-  /** The last term in which this node withdrew in favour of another candidate (election.ts). */
+  /** The last term in which this node abandoned its pre-vote in favour of another node (election.ts). */
   gaveWayIn: Term | null;
   readonly linksDown: Set<MemberId>;
   handover: Handover | null;
-  /** The newest term that began because a leader handed over (thesis §3.10). */
+  /** The newest term that began with a leadership transfer (thesis §3.10). */
   handoverTerm: Term | null;
   readonly fetches: Fetches;
-  /** The newest pull request of a pre-candidate whose entries are being read from storage; null if there is none. */
+  /** A pre-candidate's request for missing entries that is waiting for a storage read; null if there is none. */
   serving: ServedPull | null;
   /** Messages to send at the next drain. Votes and acknowledgements are added only once they are durable. */
   outbox: Message[];
   settled: Settled[];
   /** Peers that have lost entries which they had acknowledged; reported at the next drain. */
   forgetful: MemberId[];
-  /** The term, leader and role that a drain last reported. */
+  /** The term, leader and role that `drain` last reported to the caller. */
   announced: Leadership;
   announcedMembers: MembersInForce | null;
-  /** Number of messages dropped because no correct peer sends them. */
+  /** Number of received messages that were dropped because they violate the protocol. */
   malformed: number;
 }
 
@@ -80,20 +87,23 @@ export interface Follower {
    */
   accepted: LogIndex;
   /**
-   * The leader's commit index, which is above `accepted` while this node lacks entries; null before the first append.
+   * The highest commit index that the leader has sent; null before the first append. It may be beyond this node's log.
    */
   leaderCommitted: LogIndex | null;
-  /** The last match index reported to the leader, and when. Initially 0 and the time at which this role began. */
+  /** The match index last sent to the leader; initially 0. `ackedAt` is when it was sent, or when this role began. */
   acked: LogIndex;
   ackedAt: Millis;
   /** True if the next drain must reply to the leader even though the match index has not grown. */
   ackOwed: boolean;
-  /** The read barrier and send time of the leader's newest append in this term. The reply echoes both. */
+  /** The ReadIndex sequence number and send time of the leader's newest append. The next reply echoes both. */
   readSeq: ReadSeq;
   sentAt: Millis;
-  /** Send time (leader's clock) and arrival time (local clock) of the newest undelayed message (follower.ts). */
+  /**
+   * The send time (leader's clock) and arrival time (local clock) of the leader's newest message that arrived on time.
+   * Used to detect a leader whose messages all arrive late (`noteSentAt` in follower.ts).
+   */
   inTime: { readonly sentAt: Millis; readonly heardAt: Millis };
-  /** The leader has compacted entries that this node lacks; reported at the next drain. */
+  /** True if the leader has said that this node needs a snapshot. The next `drain` reports that to the caller. */
   snapshotOffered: boolean;
   /** The candidate that this node has voted for but not answered yet. The grant is sent once the vote is durable. */
   voteOwedTo: MemberId | null;
@@ -101,7 +111,10 @@ export interface Follower {
 
 export interface PreCandidate {
   readonly kind: 'preCandidate';
-  /** When the first of the consecutive pre-vote rounds began. A reply may belong to any of these rounds. */
+  /**
+   * When this node became a pre-candidate. Repeated pre-vote rounds keep this time, because a reply may belong to any
+   * of the rounds.
+   */
   readonly since: Millis;
   readonly votes: Map<MemberId, boolean>;
   asked: boolean;
@@ -116,18 +129,18 @@ export interface PreCandidate {
 /** State of a pre-candidate that fetches missing entries from a voter with a newer log (catch-up.ts). */
 export interface CatchUp {
   readonly from: MemberId;
-  /** The end of the voter's log when the voter refused the pre-vote. Fetching stops once this node has reached it. */
+  /** The voter's last log position when it refused the pre-vote. Fetching stops once this node's log reaches it. */
   readonly goal: Position;
-  /** The `after` position of the newest pull request. Replies to other requests are ignored. */
+  /** The position after which this node last requested entries. Replies to any other request are ignored. */
   asked: Position;
   /**
-   * Received entries that are buffered because they do not reach beyond this node's log yet. They follow a position
-   * that both logs contain, and end at `asked`.
+   * Fetched entries that are buffered, because storing them would not make this node's log more up to date yet. They
+   * follow an entry that both logs contain, and the last of them is at `asked`.
    */
   pulled: readonly Entry[];
 }
 
-/** A pull request from a pre-candidate, waiting while its entries are read from storage. */
+/** A pre-candidate's request for missing entries (`Pull`), kept while the entries are read from storage. */
 export interface ServedPull {
   readonly to: MemberId;
   readonly asked: Position;
@@ -140,12 +153,12 @@ export interface Candidate {
   readonly kind: 'candidate';
   readonly reason: 'election' | 'transfer';
   /**
-   * The votes received. Empty until this node's own vote is durable, because only then are the peers asked: after a
-   * crash before that, the node would forget its vote and could lead the same term twice.
+   * The votes received. Empty until this node's own vote is durable, because the peers are asked only then. Otherwise a
+   * crash could make the node forget its vote and lead the same term twice.
    */
   readonly votes: Map<MemberId, boolean>;
   asked: boolean;
-  /** When this node's own vote became durable, and vote requests could leave. */
+  /** When this node's own vote became durable, which allowed it to send its vote requests. */
   standsSince: Millis;
   /**
    * How long the pre-vote took, capped at an election timeout. The candidate's election timeout is extended by this
@@ -164,18 +177,18 @@ export interface Leader {
   readonly peers: Map<MemberId, Progress>;
   readonly reads: ReadBarriers;
   readonly backlog: Backlog;
-  /**
-   * When this leader has to check again whether it hears a quorum; never later than the moment at which it must step
-   * down.
-   */
+  /** When this leader must next check that it still hears from a quorum (CheckQuorum). */
   quorumDeadline: Millis;
   /**
-   * The highest index that is durable on a quorum, whatever its term. `progressAt` is when replication last made
-   * progress: this index grew, or a part of a large entry reached a peer.
+   * The highest index that is durable on a quorum. It can exceed the commit index until this term's no-op commits.
+   * `progressAt` is when replication last made progress: this index grew, or part of a large entry reached a peer.
    */
   quorumMatch: LogIndex;
   progressAt: Millis;
-  /** True once this leader, stuck or removed, has tried a leadership transfer. It steps down if the transfer fails. */
+  /**
+   * True once this leader has started a leadership transfer because it is stuck or was removed from the cluster. If the
+   * transfer fails, the leader steps down.
+   */
   abdicating: boolean;
 }
 

@@ -3,12 +3,12 @@ import type { Candidate, Core, Leader, RoleState } from './core.ts';
 import type { Millis } from '../contract/types.ts';
 
 /**
- * Returns the state of the core as text, for exhaustive exploration (src/sim/explore). Two nodes with equal
- * fingerprints, logs and options answer any further inputs in the same way, as long as no disk loses data. Times are
- * relative to `now`, and times so old that nothing depends on them any more are equal.
+ * Returns a node's Raft state as text, so that the model checker (src/sim/explore) can recognize states that it has
+ * already visited. Two nodes with equal fingerprints, logs and options react identically to all further inputs, as long
+ * as no disk loses data. Times are relative to `now`, and ages are capped where they no longer affect any decision.
  *
- * The outbox and unwritten entries are left out: they are empty between a drain and the next step, which is when a
- * fingerprint is taken.
+ * The outbox and the unwritten entries are left out. They are empty directly after `drain`, which is when fingerprints
+ * are taken.
  */
 export function fingerprintOf(core: Core, now: Millis): string {
   const age = agesAt(core, now);
@@ -46,7 +46,7 @@ function agesAt(core: Core, now: Millis): Age {
 function insideOf(role: RoleState, age: Age): unknown {
   switch (role.kind) {
     case 'follower':
-      // `leaderCommitted` is masked, because it affects no decision of the core.
+      // Replace `leaderCommitted` with a constant, because its value affects no Raft decision.
       return {
         ...role,
         leaderCommitted: 0,

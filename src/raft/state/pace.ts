@@ -2,29 +2,30 @@ import type { RaftOptions } from '../contract/io.ts';
 import type { Millis } from '../contract/types.ts';
 
 /**
- * Decay of the measured disk delay, in milliseconds per millisecond: a delay of 1 s is forgotten within 10 s. So a disk
- * that was slow once does not delay later elections.
+ * How fast the measured disk delay decays, in milliseconds per elapsed millisecond: a delay of 1 s decays to 0 in 10 s.
+ * The decay keeps a single slow sync from lengthening later elections.
  */
 const FORGOTTEN_PER_MS = 0.1;
 
 /**
- * Measures how long votes take to become durable, so that election timeouts can be extended. The measure is a slowly
- * decaying maximum of two durations. One is the time from issuing a write until its completion is reported, which
- * includes event-loop lag. The other is how long this candidate waited in vain for voters that had granted the
- * pre-vote.
+ * Measures how long votes take to become durable, so that election timeouts can be extended on slow disks. The
+ * measurement is a slowly decaying maximum of two durations:
  *
- * An election needs one sync on the candidate and then one on the voters. If that takes longer than the gap between two
- * nodes' election timeouts, each node stands before the other has won, again and again. So P, the measured time minus a
- * heartbeat interval, extends the timeouts during an election:
+ * - the time from issuing a write until its completion is reported, including event-loop lag;
+ * - the time that this node, as a candidate, waited for voters that granted the pre-vote but then did not answer.
  *
- *   syncs up to a heartbeat      P = 0                 [min, max)             nothing changes
- *   syncs of 450 ms, defaults    P = 400 ms            [1,100, 2,200) ms
- *   the bound                    P = max               [min + 2 max, 5 max)   1.5 to 3 s by default
+ * An election needs one sync on the candidate and then one on the voters. If these syncs take too long, another node
+ * times out before the candidate has won, and the election repeats forever. So the timeout range [min, max) becomes
+ * [min + 2 P, max + 4 P), where P is the measured time minus one heartbeat interval:
  *
- * Without the bound, a disk that was stuck for a minute would keep its node from standing for a minute.
+ *   sync time               P                  timeout with default settings
+ *   up to one heartbeat     0                  300 to 600 ms
+ *   450 ms                  400 ms             1,100 to 2,200 ms
+ *   very long               capped at max      1,500 to 3,000 ms
  *
- * Only timeouts while no leader is known get longer. A leader that falls silent is noticed as early as before, and a
- * closed connection still starts an election at once.
+ * Without the cap, a disk that was stuck for a minute would keep its node out of elections for minutes.
+ *
+ * The longer timeouts apply only while no leader is known, so they do not delay the detection of a failed leader.
  */
 export class Pace {
   readonly #unnoticedMs: Millis;
@@ -38,7 +39,7 @@ export class Pace {
   }
 
   /**
-   * Returns by how many whole milliseconds the measured delay exceeds a heartbeat interval (P in the class comment).
+   * Returns by how many whole milliseconds the measured disk delay exceeds one heartbeat interval; 0 for a fast disk.
    */
   slownessMs(now: Millis): Millis {
     return Math.max(0, Math.floor(this.#slowestAt(now) - this.#unnoticedMs));

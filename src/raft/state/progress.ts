@@ -16,11 +16,11 @@ export interface WindowLimits {
  *      └───────────────────────────────────┘
  *        rejected above match, or the connection opened again
  *
- * - Probe: the leader guesses up to where the logs are equal, and sends one append at a time to find out.
- * - Replicate: the leader sends further appends before the first is answered, as many as the window admits.
+ * - Probe: the leader searches for the index at which the logs match, and sends one append at a time.
+ * - Replicate: the leader pipelines appends, up to the limits for unacknowledged messages and bytes.
  *
- * Invariant: match < next. In both states a peer whose `next` is compacted needs a snapshot and is sent no entries.
- * `next` moves on once the peer acknowledges the base.
+ * Invariant: match < next. In either state, if the entry at `next` is compacted, the peer needs a snapshot and is sent
+ * no entries. Replication resumes once the peer acknowledges the leader's last compacted index.
  */
 export class Progress {
   readonly id: MemberId;
@@ -31,9 +31,9 @@ export class Progress {
   #hasForgotten = false;
   #next: LogIndex;
   #window: Window;
-  /** In the probe state: true once the probing append was sent. */
+  /** True once the leader has sent the append that probes where the logs match. Used only in the probe state. */
   #probed = false;
-  /** In the probe state: the index of the last entry in the probing append. */
+  /** The last index in the append that probes where the logs match. Used only in the probe state. */
   #probedThrough: LogIndex = 0;
 
   /** Send time, by the leader's clock, of the newest append that the peer has answered. */
@@ -41,28 +41,34 @@ export class Progress {
   /** The shortest time between an append and its answer in this term. */
   roundTripMs: Millis = Infinity;
   /**
-   * When the peer was last known to be alive. Signs of life are a reply to an append, an acknowledgement of new entries
-   * while more are in flight, and a partly transferred large message.
+   * When the peer was last known to be alive. Replies to appends update this time, and so does data that is still
+   * flowing to or from the peer on a slow connection.
    */
   contactAt: Millis;
-  /** When `match` last increased. If the peer rejects matched entries in an append sent later, it has lost them. */
+  /**
+   * When `match` last increased. If the peer rejects an index up to `match` in an append that was sent after this time,
+   * the peer has lost acknowledged entries.
+   */
   matchedAt: Millis = -Infinity;
   /** When the leader last sent this peer an append or a snapshot offer. */
   sentAt: Millis = -Infinity;
-  /** The newest read barrier that the peer has confirmed, and the newest barrier that was sent to the peer. */
+  /** The newest ReadIndex round that the peer has confirmed. `readSeqSent` is the newest round sent to the peer. */
   readSeq: ReadSeq = 0;
   readSeqSent: ReadSeq = 0;
   /** The newest commit index that was sent to the peer; 0 if that message may have been lost. */
   commitSent: LogIndex = 0;
-  /** Clients of this peer wait for entries up to this index, so the leader reports their commit without delay. */
+  /**
+   * Clients of this peer wait for the entries up to this index, so the leader notifies the peer as soon as those
+   * entries commit.
+   */
   awaits: LogIndex = 0;
-  /** The id of the pending storage read for this peer. `fetched` holds the result until the next drain. */
+  /** The id of the pending storage read of entries for this peer, or null. `fetched` holds the entries once read. */
   fetch: number | null = null;
   fetched: readonly Entry[] | null = null;
 
   /**
-   * A new peer counts as heard at `now`, so that it has an election timeout to answer before CheckQuorum counts it as
-   * silent.
+   * Treats the new peer as last heard at `now`. So the peer has a full election timeout to answer before CheckQuorum
+   * counts it as unreachable.
    */
   constructor(id: MemberId, next: LogIndex, limits: WindowLimits, now: Millis) {
     this.id = id;
@@ -81,7 +87,10 @@ export class Progress {
     return this.#match;
   }
 
-  /** The highest value that `match` ever had. It is kept when the peer loses data, to check earlier commits. */
+  /**
+   * The highest value that `match` ever had, even if the peer has lost data since. Only invariant checks use it, to
+   * verify that committed entries were durable on a quorum.
+   */
   get matchEver(): LogIndex {
     return this.#matchEver;
   }
@@ -96,7 +105,10 @@ export class Progress {
     return this.#next;
   }
 
-  /** The earliest time at which the peer's newest reply can have arrived: send time plus the shortest round trip. */
+  /**
+   * Estimates when the peer's newest reply arrived: the send time of the answered append plus the shortest round trip.
+   * The estimate is never later than the real arrival.
+   */
   get heardAt(): Millis {
     return this.answeredAt === -Infinity ? -Infinity : this.answeredAt + this.roundTripMs;
   }
@@ -105,7 +117,7 @@ export class Progress {
     return this.#window.messages;
   }
 
-  /** Returns this peer's state for fingerprint.ts, without times and pending storage reads. */
+  /** Returns this peer's state without times and pending reads, so that the simulator can compare states. */
   inside(): unknown {
     const { id, match, next, state, readSeq, readSeqSent, commitSent, awaits } = this;
     const probe = [this.#probed, this.#probedThrough, this.#hasForgotten];
@@ -138,7 +150,7 @@ export class Progress {
     }
     if (this.#match < this.#next) return;
     this.#next = this.#match + 1;
-    // Entries that are being read for the peer are not needed any more, and may be compacted by now.
+    // `next` has just skipped entries that the peer already has. Drop any storage read, which began at the old `next`.
     this.fetch = null;
     this.fetched = null;
   }
@@ -160,7 +172,10 @@ export class Progress {
     return prevIndex <= this.#match || prevIndex >= this.#next;
   }
 
-  /** Enters the probe state: searches backwards from `next`, but not below `match`, for where the logs match. */
+  /**
+   * Enters the probe state, in which the leader searches for the index at which the logs match. The next append starts
+   * at `next`, or at `match + 1` if that is higher.
+   */
   probe(next: LogIndex): void {
     this.#state = 'probe';
     this.#next = Math.max(next, this.#match + 1);

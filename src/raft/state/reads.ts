@@ -4,7 +4,7 @@ interface Barrier {
   readonly seq: ReadSeq;
   readonly refs: Ref[];
   index: LogIndex;
-  /** When the barrier was first sent; null before. */
+  /** When the leader first asked peers to confirm this barrier (a ReadIndex round); null if it has not asked yet. */
   askedAt: Millis | null;
 }
 
@@ -16,15 +16,15 @@ export interface ReadableRef {
 /**
  * Reads that wait until a quorum confirms the leader (ReadIndex, thesis §6.4).
  *
- * A barrier is a sequence number that this leader increases, once for all reads of a turn. It is never an id chosen by
- * a client: a late reply to an earlier round could then confirm a retried read (as in etcd, issue 20418). Barrier
- * numbers start again in each term.
+ * Reads that arrive between two `drain` calls share one read barrier: a sequence number that the leader sends with its
+ * appends and that followers echo. The leader assigns the numbers, starting again in each term. If clients chose them,
+ * a late reply to an earlier round could confirm a retried read (as in etcd, issue 20418).
  */
 export class ReadBarriers {
   readonly #barriers: Barrier[] = [];
   #latest: ReadSeq = 0;
 
-  /** The newest barrier. Every append carries it. */
+  /** The sequence number of the newest read barrier (ReadIndex round). Every append carries this number. */
   get latest(): ReadSeq {
     return this.#latest;
   }
@@ -34,20 +34,20 @@ export class ReadBarriers {
   }
 
   /**
-   * Returns when the oldest pending barrier was first sent: `now` if it is not sent yet, Infinity if no read is
-   * pending.
+   * Returns when the leader first asked peers to confirm the oldest pending read. Returns `now` if it has not asked
+   * yet, and Infinity if no read is pending.
    */
   pendingSince(now: Millis): Millis {
     const oldest = this.#barriers[0];
     return oldest === undefined ? Infinity : (oldest.askedAt ?? now);
   }
 
-  /** Whether the newest barrier has not been sent yet. Further reads then join it. */
+  /** Whether the newest read barrier (ReadIndex round) has not been sent yet, so that new reads can still share it. */
   get hasFresh(): boolean {
     return this.#barriers.at(-1)?.askedAt === null;
   }
 
-  /** Adds a read. `index` is the commit index when the read arrived, and at least the index of this term's no-op. */
+  /** Adds a read. `index` is its read index: the current commit index, or the index of this term's no-op if higher. */
   add(ref: Ref, index: LogIndex): void {
     const newest = this.#barriers[this.#barriers.length - 1];
     if (newest?.askedAt === null) {
@@ -60,8 +60,8 @@ export class ReadBarriers {
   }
 
   /**
-   * Marks the newest barrier as sent. Later reads need a new barrier, because only a confirmation that was requested
-   * after a read began proves that this node still led at that time.
+   * Marks the newest read barrier (ReadIndex round) as sent. Later reads need a new barrier, because a read may rely
+   * only on a confirmation that was requested after the read began.
    */
   seal(now: Millis): void {
     const newest = this.#barriers.at(-1);
@@ -81,7 +81,7 @@ export class ReadBarriers {
     return readable;
   }
 
-  /** Removes and returns all reads, because the leadership has ended. */
+  /** Removes and returns all pending reads. Called when this node stops leading. */
   abandon(): readonly Ref[] {
     return this.#barriers.splice(0).flatMap((barrier) => barrier.refs);
   }

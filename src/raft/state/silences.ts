@@ -1,29 +1,30 @@
 import type { RaftOptions } from '../contract/io.ts';
 import type { Millis } from '../contract/types.ts';
 
-/** Silences shorter than this many heartbeat intervals are normal and are not counted. */
+/** A gap in messages from the leader or the quorum is normal if it is shorter than this many heartbeat intervals. */
 const NOTICED_HEARTBEATS = 3;
-/** Highest factor for election timeouts. */
+/** The highest factor by which election timeouts are multiplied when heartbeats are often delayed. */
 const PATIENCE_MAX = 3;
 const REMEMBERED_MS = 10_000;
 
 /**
- * Counts harmless silences: periods in which the leader, or a quorum of followers, was not heard but turned out to be
- * alive and in the same role. Overloaded machines cause them, and so does packet loss, because TCP waits 200 ms before
- * it retransmits, then 400, then 800. The more such silences occurred recently, the longer the timeouts:
+ * Lengthens election timeouts when messages are often delayed. It counts "silences": periods in which a follower did
+ * not hear from the leader, or the leader did not hear from a quorum, and after which contact resumed in the same term.
+ * Overloaded machines cause silences. So does packet loss, because TCP waits 200 ms before it retransmits, then 400 ms,
+ * then 800 ms.
  *
- *   in the last 10 s    a known leader, or a quorum, may be silent for    by default
- *   0 or 1              an election timeout                                300 to 600 ms
- *   2                   two                                                600 to 1,200 ms
- *   3 or more           three                                              900 to 1,800 ms
+ *   silences in the last 10 s    timeout factor    timeout with default settings
+ *   0 or 1                       1                 300 to 600 ms
+ *   2                            2                 600 to 1,200 ms
+ *   3 or more                    3                 900 to 1,800 ms
  *
- * A silence of more than one election timeout does not count: it is more likely a partition. Closed connections still
- * start an election at once, and timeouts while no leader is known stay the same.
+ * A silence longer than one election timeout is not counted, because it was probably a partition. The factor applies
+ * only while a leader is known, and a closed connection to the leader still starts an election at once.
  */
 export class Silences {
   readonly #noticedMs: Millis;
   readonly #doubtedMs: Millis;
-  /** End times of the most recent harmless silences, oldest first; at most `PATIENCE_MAX`. */
+  /** When the most recent silences (gaps in heartbeats or replies) ended, oldest first; at most `PATIENCE_MAX`. */
   #ends: readonly Millis[] = [];
 
   constructor({
@@ -46,12 +47,14 @@ export class Silences {
     this.#ends = [...this.#ends, now].slice(-PATIENCE_MAX);
   }
 
-  /** Returns, for fingerprint.ts, how many milliseconds ago each remembered silence ended. */
+  /** Returns how many milliseconds ago each recent silence ended, so that the simulator can compare states. */
   inside(now: Millis): readonly Millis[] {
     return this.#ends.map((at) => now - at).filter((ago) => ago < REMEMBERED_MS);
   }
 
-  /** Returns the factor for election timeouts, from 1 to 3. Called for each append. */
+  /**
+   * Returns the factor, from 1 to 3, by which election timeouts are multiplied. Must be cheap: each append calls it.
+   */
   patience(now: Millis): number {
     let remembered = 0;
     for (const at of this.#ends) if (now - at < REMEMBERED_MS) remembered += 1;

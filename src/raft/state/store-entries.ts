@@ -3,11 +3,13 @@ import type { Entry } from '../contract/entry.ts';
 import type { LogIndex } from '../contract/types.ts';
 
 /**
- * Appends the entries that are new, and truncates only from the first one that conflicts. Removing everything after
- * `prev` would be wrong: a late or repeated append would remove entries that a newer one has brought.
+ * Stores entries received from another node. Skips entries that the log already has, and truncates the log only at the
+ * first conflict. Always truncating after the append's `prev` would be wrong, because a delayed append would then
+ * remove entries that a newer append had added. In the example, entries are written as index@term:
  *
- *   ours   1@1 2@1 3@1 4@1          append prev 1@1: 2@1 3@1   nothing to do, 4@1 stays
- *   ours   1@1 2@1 3@1 4@1          append prev 2@1: 3@2       3@1 and 4@1 go, 3@2 comes
+ *   log                  received entries     result
+ *   1@1 2@1 3@1 4@1      2@1 3@1              no change; 4@1 stays
+ *   1@1 2@1 3@1 4@1      3@2                  3@2 replaces 3@1 and 4@1
  */
 export function storeEntries(core: Core, entries: readonly Entry[]): void {
   for (const entry of entries) {

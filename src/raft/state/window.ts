@@ -25,7 +25,7 @@ export class Window {
     return this.#bytes;
   }
 
-  /** Returns the unacknowledged appends, for fingerprint.ts. */
+  /** Returns the unacknowledged appends, so that the simulator can compare states. */
   inside(): unknown {
     return this.#flights;
   }
