@@ -1,9 +1,11 @@
 /**
- * A node's data directory. folder.ts lists its files; here is the order in which they are created and opened.
+ * Creates and opens a node's data directory; folder.ts describes its files. The order of the steps matters:
  *
- *   create   folder ─ log/ (takes the lock) ─ watermark ─ identity     each durable before the next
- *   open     identity: format, node ─ log/ (takes the lock) ─ identity again, now that nobody else can change it
- *   renew    everything is set aside (replacement.ts) ─ create
+ * - Create: the folder, then LevelDB in `log/` (which takes the lock), then the watermark file (the count of durable
+ *   writes), and last the identity file. Each step is durable before the next begins.
+ * - Open: check the format and node id in the identity file, then open LevelDB (which takes the lock). Then read the
+ *   identity file again, because another process may have changed it before the lock was taken.
+ * - Renew, after data loss: move all files to `lost/` (replacement.ts), then create the directory again.
  */
 import type { Membership, MembershipAt } from '../raft/contract/membership.ts';
 import { QuorateError } from '../wire/errors.ts';
@@ -38,12 +40,15 @@ export interface DataDirectoryOptions {
   readonly path: string;
   readonly nodeId: string;
   /**
-   * Whether the node's settings name other nodes, which may have copies of the data. If so, a directory with lost data
-   * is replaced by a new directory instead of causing an error.
+   * Whether the node is configured with peers, which may have copies of the data. If so, a directory that has lost data
+   * is replaced with an empty directory instead of causing an error.
    * @default false
    */
   readonly hasPeers?: boolean;
-  /** Source of random bytes. Must be unpredictable: two directories must never get the same incarnation. */
+  /**
+   * Source of random bytes for the id of a new directory (its "incarnation"). Two directories must never get the same
+   * id, so the bytes must be unpredictable.
+   */
   readonly randomBytes: (count: number) => Uint8Array;
   /** Calls `fn` once, about `delayMs` from now. */
   readonly schedule: Schedule;
@@ -56,13 +61,16 @@ export interface DataDirectoryOptions {
    */
   readonly snapshotChunkBytes?: number;
   /**
-   * The feature levels that this node supports.
+   * The range of cluster feature levels (versions of the formats and messages) that this node supports.
    * @default LEVELS
    */
   readonly levels?: VersionRange;
 }
 
-/** Rejects with DATA_DIR_UNUSABLE, DATA_LOCKED, WRONG_NODE, FORMAT_UNSUPPORTED, CORRUPT or IO_FAILED. */
+/**
+ * Opens the data directory, or creates it if it is missing. Rejects with DATA_DIR_UNUSABLE, DATA_LOCKED, WRONG_NODE,
+ * FORMAT_UNSUPPORTED, CORRUPT or IO_FAILED.
+ */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const place = (options.disk ?? LOCAL_DISK).at(options.path);
   try {
@@ -77,7 +85,10 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   }
 }
 
-/** Opens or creates the directory. `lost` is the reason to record if earlier data was moved to `lost/`. */
+/**
+ * Opens or creates the directory. If unusable data was moved to the subfolder `lost/`, the parameter `lost` says why.
+ * That reason is recorded in the new identity file.
+ */
 async function openPlace(
   place: Place,
   options: DataDirectoryOptions,
@@ -98,7 +109,8 @@ async function openPlace(
     const found = await readIdentity(place, options.nodeId, options.levels);
     const replaces = kind === 'unfinished renewal' ? await replacedIn(place, lost) : null;
     const identity = found ?? (await makeIdentity(place, options.nodeId, options.randomBytes, replaces));
-    // Delete a leftover `lost/`: the node crashed after it rejoined its cluster and before it removed that folder.
+    // The subfolder `lost/` keeps unusable old data only until the node has rejoined its cluster. Delete it if a crash
+    // left it behind after that.
     if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true) await place.removeAside();
     const remembered = await place.files.read(REMEMBERED_FILE);
     return new DataDirectory({
@@ -158,8 +170,8 @@ export class DataDirectory {
   }
 
   /**
-   * The write counts of the other nodes, as stored when the directory was opened. Empty after `renew`; the other nodes
-   * then report their counts again.
+   * How many durable writes each peer had reported, as read from disk when the directory was opened. The counts reveal
+   * a peer whose disk was rolled back. Empty after `renew`.
    */
   get remembered(): RememberedWrites {
     return this.#remembered;
@@ -174,14 +186,14 @@ export class DataDirectory {
     return this.#warnings;
   }
 
-  /** The snapshot store. Usable after `openLog`, but not while the directory is being closed or renewed. */
+  /** The snapshot store. Usable after `openLog`, except while `close` or `renew` is running. */
   get snapshots(): SnapshotStore {
     return this.#snapshots;
   }
 
   /**
-   * Stores the cluster's genesis record and resolves when it is durable. Storing the same record again does nothing; a
-   * different record is refused with WRONG_CLUSTER.
+   * Durably stores the genesis record: the cluster's id and initial voters. Storing the same record again does nothing.
+   * A different record is refused with WRONG_CLUSTER.
    */
   async saveGenesis(genesis: Genesis): Promise<void> {
     const known = this.#identity.genesis;
@@ -198,8 +210,9 @@ export class DataDirectory {
   }
 
   /**
-   * Records that this node has become a member: `membership` is committed and contains this incarnation. Deletes the
-   * old data in `lost/`, because a majority now has everything that was acknowledged.
+   * Records that this node has joined the cluster. `membership` must be committed and must contain this node's current
+   * member id. Also deletes any unusable old data in `lost/`, because the commit proves that a majority of the cluster
+   * has everything that was acknowledged.
    */
   async takePlace(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
@@ -213,8 +226,8 @@ export class DataDirectory {
   }
 
   /**
-   * Moves all data to `lost/` because of `reason`, and creates a new directory with a new incarnation, which is not a
-   * member of the cluster yet. The log and the snapshots must not be in use.
+   * Gives up this node's data: moves it to the subfolder `lost/`, records `reason`, and creates an empty directory with
+   * a new random id. The node must then join the cluster as a new member. The log and snapshots must not be in use.
    */
   async renew(reason: string): Promise<void> {
     const { place, options } = this.#parts;
@@ -234,16 +247,16 @@ export class DataDirectory {
   }
 
   /**
-   * Records that this node's snapshots must not be used, because a majority of nodes has a different state. The mark
-   * survives restarts and is cleared by `trust`.
+   * Marks this node's snapshots as unusable, because its state differs from the state of a majority of nodes. The mark
+   * survives restarts until `trust` clears it.
    */
   async distrust(reason: string): Promise<void> {
     await this.#save({ distrusted: reason });
   }
 
   /**
-   * Clears the mark that `distrust` set. `snapshot` came from a node with the correct state; all other snapshots are
-   * deleted. No log may be open.
+   * Clears the mark that `distrust` put on this node's snapshots, and deletes all snapshots except `snapshot`.
+   * `snapshot` must come from a node with the correct state. The log must be closed.
    */
   async trust(snapshot: SnapshotManifest): Promise<void> {
     await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));
@@ -275,9 +288,9 @@ export class DataDirectory {
   }
 
   /**
-   * Opens the log. May be called again after the log was closed; the log then continues from the newest snapshot, as
-   * after a restart. Rejects with CORRUPT or RECOVERING if acknowledged data is damaged or missing, and otherwise with
-   * FORMAT_UNSUPPORTED or IO_FAILED.
+   * Opens the log. Rejects with CORRUPT if acknowledged data is damaged, and with RECOVERING if it is missing. May also
+   * reject with FORMAT_UNSUPPORTED or IO_FAILED. A closed log may be opened again; it then continues from the newest
+   * snapshot, as after a restart.
    */
   async openLog(genesisMembership: Membership): Promise<LogStore> {
     if (this.#log !== null && !this.#log.isReleased)
@@ -297,7 +310,7 @@ export class DataDirectory {
     return this.#log;
   }
 
-  /** Closes the log, records its end, and releases the lock. */
+  /** Waits for pending writes, closes the log and all files, and releases the directory's lock. */
   async close(): Promise<void> {
     try {
       await this.#log?.close();

@@ -1,11 +1,11 @@
-/** A LevelDB database that is read from its files. Writes stay in memory. */
+/** A read-only view of a LevelDB database, parsed directly from its files. Writes are kept in memory only. */
 import { firstBytes } from '../contract/first-bytes.ts';
 import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import type { ReadDatabase } from '../level-files/read-database.ts';
 
 /**
- * Maximum number of records per page. Records beyond the byte limit are read again for the next page, which is
- * acceptable for an offline tool.
+ * Number of records that `page` reads at a time. Records beyond the caller's byte limit are discarded and read again
+ * for the next page. That waste is acceptable in an offline tool.
  */
 const PAGE_RECORDS = 128;
 
@@ -76,7 +76,10 @@ export class EngineAtRest implements KeyValueEngine {
   }
 }
 
-/** Binary search: returns the index of the first key for which `isSo` holds. It must hold for all later keys too. */
+/**
+ * Returns the index of the first key that satisfies `isSo`. This is a binary search, so all later keys must satisfy
+ * `isSo` too.
+ */
 function placeOf(keys: readonly string[], isSo: (key: string) => boolean): number {
   let [low, high] = [0, keys.length];
   while (low < high) {

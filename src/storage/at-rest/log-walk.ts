@@ -1,5 +1,6 @@
 /**
- * Reads as much of a log as possible, continuing past damage. Whether a node could start with it is up to recovery.ts.
+ * Reads as much of a log as possible, continuing past damage. This file does not decide whether a node could start with
+ * the log; recovery.ts does.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -45,7 +46,10 @@ function damage(index: LogIndex, what: string): LogPiece {
   return { kind: 'damage', index, what };
 }
 
-/** Decodes a block into entries and damage reports. `before` is the end of the previous block; null if unknown. */
+/**
+ * Decodes a stored block of log entries into entries and damage reports. `before` is where the previous block ended, or
+ * null if that is unknown.
+ */
 function readBlock(
   { key, value }: EngineRecord,
   before: ChainPoint | null,

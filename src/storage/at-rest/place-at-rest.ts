@@ -1,6 +1,6 @@
 /**
- * A data directory that is opened read-only. Anything that opening the log would write stays in memory. The directory
- * is locked meanwhile, so that no node changes it.
+ * Opens the data directory of a stopped node read-only. Any writes that opening the log would make are kept in memory.
+ * The directory stays locked while it is open, so that no node can change it.
  */
 import path from 'node:path';
 import { NodeFileEngine } from '../disk/file-engine.ts';
@@ -42,8 +42,8 @@ export class PlaceAtRest implements Place, AsyncDisposable {
   }
 
   /**
-   * Reports that the log has records, without looking at it. The code that opens a directory then treats a missing
-   * identity file as damage, instead of taking the directory for that of a new node.
+   * Always reports that the log has records. A directory without an identity file is then refused as damaged, instead
+   * of being mistaken for a new, empty directory.
    */
   inspectLog(): Promise<LogFolder> {
     return Promise.resolve({ kind: 'records' });
@@ -67,7 +67,7 @@ export class PlaceAtRest implements Place, AsyncDisposable {
     return new EngineAtRest(await this.#read());
   }
 
-  /** Returns the damage in the files of the log's database, by their names in the directory. */
+  /** Returns all damage found in the log's LevelDB files. File names are relative to the data directory. */
   async flawsOfLog(): Promise<readonly FileFlaw[]> {
     const { flaws } = await this.#read();
     return flaws.map((flaw) => ({ ...flaw, file: `${LOG_FOLDER}/${flaw.file}` }));

@@ -1,7 +1,7 @@
 /**
- * The hash chain of the log: each block stores the chain point (index, term, hash) at which the previous block ended,
- * and that hash covers everything before it. LevelDB can lose a write and keep the next write, or return an older value
- * of a key (docs/storage.md). Both faults leave blocks with valid checksums that break the chain.
+ * The hash chain of the log. The log is stored in blocks of entries. Each block records the index, term and hash (the
+ * "chain point") at which the previous block ended, and that hash covers all earlier blocks. The chain detects two
+ * LevelDB faults that checksums miss: a lost write, and an outdated value for a key (docs/storage.md).
  *
  * Only the header of a block is hashed, because it contains the CRC of the rest. Cost of a block on one core, Node 20:
  *
@@ -10,7 +10,7 @@
  *   3,000          3.0            0.8             1.1
  *  30,000         20.2            7.0             1.1
  *
- * So a block costs one CRC and a constant 1.1 µs, and a broken link is found even if two CRCs are equal.
+ * So a block costs one CRC plus a constant 1.1 µs for the hash.
  */
 import { hash } from 'node:crypto';
 import type { LogIndex, Term } from '../../raft/contract/types.ts';
@@ -28,13 +28,14 @@ export interface ChainPoint {
 }
 
 /**
- * Returns the chain point before the first entry. It hashes the incarnation, so another directory's log is rejected.
+ * Returns the start of the log's hash chain. The first hash is derived from `incarnation`, the random id of the data
+ * directory, so that a log copied from another directory fails verification.
  */
 export function chainStart(incarnation: string): ChainPoint {
   return { index: 0, term: 0, hash: digest(Buffer.from(incarnation, 'utf8')) };
 }
 
-/** Returns the first chain point of a log that starts after a snapshot and never contained the earlier entries. */
+/** Returns the start of the hash chain for a log that was reset to begin after the given snapshot. */
 export function chainBehind({ id, last }: SnapshotManifest, incarnation: string): ChainPoint {
   return { ...last, hash: digest(Buffer.from(`${incarnation} ${id}`, 'utf8')) };
 }
@@ -48,6 +49,8 @@ export function samePoint(a: ChainPoint, b: ChainPoint): boolean {
 }
 
 /**
+ * Encodes a point of the log's hash chain into `target` at offset `at`:
+ *
  *   offset 0   index  8 bytes
  *          8   term   8 bytes
  *         16   hash   16 bytes
@@ -59,7 +62,10 @@ export function writeChainPoint(target: Uint8Array, at: number, point: ChainPoin
   target.set(point.hash, at + 16);
 }
 
-/** Decodes a chain point; null if its index or term is not a safe integer. The caller must have checked the length. */
+/**
+ * Decodes a point of the log's hash chain. Returns null if its index or term is not a safe integer. The caller must
+ * ensure that `source` is long enough.
+ */
 export function readChainPoint(source: Uint8Array, at: number): ChainPoint | null {
   const view = new DataView(source.buffer, source.byteOffset, source.byteLength);
   const index = getUint53(view, at);

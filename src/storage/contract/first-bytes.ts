@@ -1,6 +1,6 @@
 import type { EngineRecord } from './interfaces.ts';
 
-/** Returns the first records, through the one with which their size reaches `bytesMax`, like `KeyValueEngine.page`. */
+/** Returns the shortest prefix of `records` whose size reaches `bytesMax`, or all records if their total is smaller. */
 export function firstBytes(records: readonly EngineRecord[], bytesMax: number): readonly EngineRecord[] {
   let bytes = 0;
   const last = records.findIndex(({ key, value }) => (bytes += key.length + value.length) >= bytesMax);

@@ -1,5 +1,5 @@
 /**
- * The interfaces of storage: what it needs from a disk, and the log that it offers to the node. The simulator
+ * The interfaces that storage needs from a disk, and the log interface that storage offers to the node. The simulator
  * implements the disk interfaces with a disk that loses and tears writes.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
@@ -7,9 +7,12 @@ import type { DurableState, Write } from '../../raft/contract/io.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { ChainPoint } from './chain.ts';
 
-/** An ordered byte store, such as LevelDB. Writes use callbacks, because completions are events of the node's loop. */
+/**
+ * An ordered key-value store, such as LevelDB. Writes use callbacks instead of promises, because the node's event loop
+ * handles each completion as an event.
+ */
 export interface KeyValueEngine {
-  /** Writes one atomic batch, which is durable when `done` is called without an error. One write at a time. */
+  /** Writes one atomic batch, which is durable when `done` is called without an error. Calls must not overlap. */
   write(batch: EngineBatch, done: (error: Error | null) => void): void;
   /**
    * Returns the values in [gte, lte] in key order, at most `limit`. Rejects with IO_FAILED, or with CORRUPT for damaged
@@ -42,7 +45,7 @@ export interface EngineRecord {
   readonly value: Uint8Array;
 }
 
-/** Access to the files beside the log's database. Snapshots are in a subfolder (`snapshots/…`). */
+/** Access to the plain files in a data directory, outside the log's database. Snapshots are in `snapshots/`. */
 export interface FileEngine {
   /** Returns null if there is no such file. */
   read(name: string): Promise<Uint8Array | null>;
@@ -74,21 +77,21 @@ export interface Place {
   list(): Promise<readonly string[] | null>;
   /** Examines the folder of the log without changing it. */
   inspectLog(): Promise<LogFolder>;
-  /** Creates the folder and its parents durably. Does nothing if it exists. */
+  /** Creates the data directory and its parents durably. Does nothing if the directory exists. */
   make(): Promise<void>;
   /** Removes other users' permissions on the directory. Returns a warning if they had any. */
   closeToOthers(): Promise<readonly string[]>;
   /** Opens the log's database, which locks the directory. Rejects with DATA_LOCKED, CORRUPT or a disk error. */
   openLog(options: OpenEngineOptions): Promise<KeyValueEngine>;
   /**
-   * Moves all of Quorate's files in the directory into the subfolder `lost`, the identity file first. If `lost` already
-   * holds data from an earlier loss, that data is kept and the current files are deleted instead. Rejects with
-   * DATA_LOCKED while another process has the log open.
+   * Moves unusable data out of the way: moves all of Quorate's files into the subfolder `lost/`, starting with the
+   * identity file. If `lost/` already holds data from an earlier loss, that older data is kept and the current files
+   * are deleted. Rejects with DATA_LOCKED while another process has the log open.
    */
   setAside(): Promise<void>;
-  /** Removes `lost` durably, if it exists. */
+  /** Durably removes the subfolder `lost/`, where `setAside` put unusable data. Does nothing if it does not exist. */
   removeAside(): Promise<void>;
-  /** Closes the open files of `files`. The log's database must be closed separately. */
+  /** Closes the file descriptors that `files` holds open. The log's database must be closed separately. */
   close(): void;
 }
 
@@ -101,13 +104,14 @@ export type LogFolder =
 
 export interface OpenEngineOptions {
   /**
-   * Whether to create a missing database. Set it only for a new directory: otherwise LevelDB would replace an existing
-   * log that has lost its file CURRENT with an empty log.
+   * Whether to create the database if it is missing. Set this only for a new directory. If an existing database has
+   * lost its CURRENT file, LevelDB would otherwise replace it with an empty database.
    */
   readonly createIfMissing: boolean;
   /**
-   * Callback that receives a warning about harmless damage, which lost no data; the log is then opened anyway. Pass it
-   * only for a single-node cluster. Without it any damage is refused, because the other nodes have the whole log.
+   * Receives a warning about damage that lost no data, such as a damaged Bloom filter. With this callback the log opens
+   * despite such damage; without it, opening fails. Pass it only in a single-node cluster, because a node with peers
+   * can fetch an intact log from them.
    */
   readonly damaged?: (message: string) => void;
 }
@@ -122,31 +126,34 @@ export interface LogCheck {
   readonly bytes: number;
   /** Where the next check continues; null if the end of the log or damage was reached. */
   readonly next: CheckPlace | null;
-  /** The first index from which the log is damaged; null if it is sound. */
+  /** The first index at which the log is damaged; null if no damage was found. */
   readonly damagedAt: LogIndex | null;
 }
 
-/** The durable Raft log, as the node's loop uses it. */
+/** The durable Raft log, as seen by the node's event loop. */
 export interface LogStore {
   /** The Raft state that was found on disk when the log was opened. */
   readonly recovered: DurableState;
-  /** The highest cluster time in the log or the snapshots; 0 for none. */
+  /** The highest cluster time (the leader's timestamp in each command) in the log or snapshots; 0 if there is none. */
   readonly clusterTimeMs: number;
   /** The last index that was compacted; the log on disk begins after it. */
   readonly baseIndex: LogIndex;
   /** Number of durable writes since the directory was created. A decrease across a restart means that data was lost. */
   readonly writes: number;
-  /** Starts a write. The caller waits for `done` before the next one. An error is final: the process must end. */
+  /**
+   * Starts a write. The caller must wait for `done` before it starts another write. After an error the log accepts no
+   * more writes, and the process must exit.
+   */
   write(write: Write, done: (error: Error | null) => void): void;
   /**
-   * Allows the log to remove the entries up to `through`, which must be committed. Whole blocks are removed, a few with
-   * each following write, so that no write is delayed. If no writes come, the log issues writes of its own. `gone` is
-   * called with the new base each time a removal is durable.
+   * Allows the log to remove the entries up to `through`, which must be committed. The removal is gradual, so that no
+   * write is delayed for long: each later write also deletes a few blocks of entries. An idle log issues extra writes
+   * for this purpose. After each durable removal, `gone` is called with the last removed index.
    */
   compact(through: LogIndex, gone: (base: LogIndex) => void): void;
   /**
-   * Returns entries from `from` to `to`, at least one, ending after the one that reaches `bytesMax`. Returns none only
-   * if the log no longer has `from`, because it was truncated or compacted meanwhile.
+   * Reads the entries from `from` to `to`, inclusive, and stops after the entry that reaches `bytesMax`. The result is
+   * empty only if the entry at `from` was truncated or compacted in the meantime.
    */
   read(
     from: LogIndex,
@@ -154,7 +161,7 @@ export interface LogStore {
     bytesMax: number,
     done: (error: Error | null, entries: readonly Entry[]) => void,
   ): void;
-  /** Verifies a few blocks on disk, continuing at `place`, or at the start of the log if `place` is null. */
+  /** Verifies the next few blocks of entries on disk. `place` is where the previous check stopped; null starts over. */
   check(place: CheckPlace | null, done: (error: Error | null, checked: LogCheck) => void): void;
   close(): Promise<void>;
 }

@@ -1,11 +1,11 @@
-/** The reasons for not opening a data directory, each with its code, a message and what to do. */
+/** The errors for a data directory that cannot be opened or used. Each has a code, a message and usually a hint. */
 import type { Membership } from '../../raft/contract/membership.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { FIRST_LEVEL, versionFor, versionOf, type VersionRange } from '../../wire/versions.ts';
 
 /**
- * The hint for lost or damaged data. It addresses a node without peers, because a node with peers replaces its data
- * automatically (replacement.ts).
+ * The advice shown to the operator when data is lost or damaged. It assumes a single-node cluster, because a node with
+ * peers fetches its data again automatically (replacement.ts).
  */
 const LEAVE_IT =
   'No other node has this data, so keep this directory. Put back a copy of it, or restore a snapshot (quorate snapshot restore).';

@@ -1,6 +1,6 @@
 /**
- * Every stored record is sealed: it begins with a checksum and a format version, so that damage and an unknown version
- * are told apart before anything else is read. These two fields have the same offset in every version:
+ * Every stored record begins with a checksum and a format version; this header is called the "seal". It lets a reader
+ * tell damage from an unknown version before parsing the body. The header is the same in every version:
  *
  *   offset 0   CRC-32   4 bytes, of all that follows
  *          4   version  1 byte

@@ -1,13 +1,13 @@
 /**
  * Examines a data directory without changing it. A folder that is neither empty nor a data directory is refused.
  *
- *   quorate.identity    node and incarnation. It is written last, so a directory without it has promised nothing
- *   quorate.watermark   how far the log is durable
- *   quorate.remembered  how many writes the other nodes had
- *   log/                LevelDB; its lock is the lock of the directory
- *   lost/               an earlier directory whose data is of no use, until the node has a place again (replacement.ts)
- *   snapshots/          the state from which the log continues; created with the first snapshot
- *   quorate.scratch     has no name while it is open (scratch-file.ts); empty if a crash left it
+ *   quorate.identity    the node's name and the directory's random id. Created last, before any vote or acknowledgement
+ *   quorate.watermark   how many writes to the log were durable; reveals writes that LevelDB has lost
+ *   quorate.remembered  how many durable writes each peer has reported; reveals a peer whose disk was rolled back
+ *   log/                the LevelDB database; its lock protects the whole directory
+ *   lost/               unusable old data, kept until the node has rejoined its cluster (replacement.ts)
+ *   snapshots/          snapshots of the state machine; created with the first snapshot
+ *   quorate.scratch     values that exceed the memory budget; unlinked as soon as it is open (scratch-file.ts)
  */
 import { QuorateError } from '../../wire/errors.ts';
 import { IDENTITY_FILE } from './identity.ts';
@@ -20,7 +20,7 @@ import { readSlots, WATERMARK_FILE } from '../log/watermark-slots.ts';
 export const LOG_FOLDER = 'log';
 export const LOST_FOLDER = 'lost';
 
-/** Files that may exist when creating the directory was interrupted. */
+/** The files that may be left behind if a crash interrupts the creation of a data directory. */
 const MAKINGS: ReadonlySet<string> = new Set([
   LOG_FOLDER,
   WATERMARK_FILE,
@@ -30,9 +30,9 @@ const MAKINGS: ReadonlySet<string> = new Set([
 
 export type FolderKind =
   | 'absent'
-  /** Empty, or its creation was interrupted. No vote or acknowledgement can depend on it. */
+  /** The directory is empty or only partly created. The node has never voted or acknowledged anything with it. */
   | 'fresh'
-  /** Old data was moved to `lost/`, and the new directory is not complete yet. */
+  /** Unusable data was moved to the subfolder `lost/`, and the replacement directory is not complete yet. */
   | 'unfinished renewal'
   | 'ours';
 
@@ -53,7 +53,8 @@ export function hasSnapshots(names: readonly string[] | null): boolean {
 }
 
 /**
- * Throws unless the log of a directory without an identity file was never written to, so that recreating it is safe.
+ * Checks that a directory without an identity file can safely be initialized. Throws if its log was ever written to,
+ * because the node may then have voted or acknowledged entries.
  */
 export async function assertNothingPromised(place: Place): Promise<void> {
   const log = await place.inspectLog();
@@ -74,7 +75,7 @@ export function folderError(folder: string, error: unknown): Error {
   return unusable(folder, `cannot be used as a data directory (${code ?? String(error)})`, hint, error);
 }
 
-/** Adds the name of the directory to an error of its disk. Returns other errors unchanged. */
+/** Wraps a disk error (ENOSPC, EDQUOT or EIO) as IO_FAILED that names `folder`. Returns other errors unchanged. */
 export function diskError(folder: string, error: unknown): unknown {
   const code = codeOf(error);
   if (!(error instanceof Error) || (code !== 'ENOSPC' && code !== 'EDQUOT' && code !== 'EIO')) return error;
@@ -92,7 +93,8 @@ function notOurs(folder: string, name: string): QuorateError {
 }
 
 /**
- * Returns the name of the temporary file that `replace` writes. A crash may leave that file behind; it is never read.
+ * Returns the name of the temporary file that `FileEngine.replace` writes and then renames to `name`. A crash may leave
+ * the temporary file behind; it is never read.
  */
 export function unfinishedName(name: string): string {
   return `${name}.new`;

@@ -1,4 +1,4 @@
-/** Reads the identity file, or creates it with the directory. */
+/** Reads and creates the identity file, which records the node and cluster that a data directory belongs to. */
 import { LEVELS, type VersionRange } from '../../wire/versions.ts';
 import { chainStart } from '../contract/chain.ts';
 import {
@@ -13,7 +13,7 @@ import type { Place } from '../contract/interfaces.ts';
 import { assertLevel, wrongNode } from '../contract/refusals.ts';
 import { freshSlots, WATERMARK_FILE } from '../log/watermark-slots.ts';
 
-/** Rejects with CORRUPT, WRONG_NODE or FORMAT_UNSUPPORTED. Returns null if there is no identity. */
+/** Reads the identity file; null if it does not exist. Rejects with CORRUPT, WRONG_NODE or FORMAT_UNSUPPORTED. */
 export async function readIdentity(
   place: Place,
   nodeId: string,

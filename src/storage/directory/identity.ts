@@ -1,7 +1,7 @@
 /**
- * The identity of a directory: a small file beside LevelDB, as JSON with a checksum, so that an operator can read it.
- * Its version is the format of the whole directory and is checked before anything is written. It is written when the
- * directory is created, when the node gets its place in a cluster, and when members change.
+ * The identity file records which node and cluster a data directory belongs to. It is JSON with a checksum, so that an
+ * operator can read it. Its format version applies to the whole directory, and is checked before anything is written.
+ * The file is written when the directory is created, when the node joins a cluster, and when the members change.
  */
 import type { MemberRecord, MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -17,17 +17,15 @@ const INCARNATION_BYTES = 16;
 
 export interface Identity {
   readonly nodeId: string;
-  /** 32 hex digits, drawn when the directory was created. */
+  /** The random id of this directory, as 32 hex digits. A node with a new directory counts as a new member. */
   readonly incarnation: string;
-  /** Null until the node has a place in a cluster. */
+  /** The record with which the cluster was founded: its id and initial voters. Null until the node has joined. */
   readonly genesis: Genesis | null;
-  /** The log index of a committed membership that contained this incarnation; 0 for a founding member. */
+  /** The log index of the committed membership with which this node joined the cluster; 0 for a founding member. */
   readonly memberSince: LogIndex;
-  /**
-   * The directory that this directory replaces, until the new incarnation is a member of the cluster; otherwise null.
-   */
+  /** The unusable directory that this directory replaces. Null if there is none, or once the node has rejoined. */
   readonly replaces: Replaced | null;
-  /** Why the state in this directory's snapshots is known to be wrong, or null. While set, that state is not served. */
+  /** Why this directory's snapshots are known to hold a wrong state; null normally. A wrong state is never served. */
   readonly distrusted: string | null;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
@@ -37,10 +35,10 @@ export interface Identity {
 export interface Replaced {
   /** Why the old directory's data could not be used. */
   readonly reason: string;
-  /** The old directory's incarnation; null if its identity file was unreadable too. */
+  /** The old directory's random id; null if its identity file was unreadable too. */
   readonly incarnation: string | null;
   readonly clusterId: string | null;
-  /** The members that the old directory knew. The node can ask them to admit its new incarnation. */
+  /** The members and addresses recorded in the old directory. The node asks these members to let it rejoin. */
   readonly roster: readonly MemberRecord[];
 }
 
@@ -72,7 +70,7 @@ export function encodeIdentity({
   return sealJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
 }
 
-/** Throws CORRUPT or FORMAT_UNSUPPORTED. */
+/** Decodes the content of an identity file. Throws CORRUPT or FORMAT_UNSUPPORTED. */
 export function decodeIdentity(record: Uint8Array, path: string): Identity {
   const state = sealState(record, DIRECTORY_VERSION);
   if (state.kind === 'unsupported') throw unsupported(path, state.version, DIRECTORY_VERSION);
@@ -117,7 +115,7 @@ function parseGenesis(value: unknown): Genesis | null {
   return known.every(isVoter) ? { clusterId, clusterName, voters: known } : null;
 }
 
-/** Returns the fields in a fixed order, so that two records can be compared as text. */
+/** Copies the cluster's founding record with its fields in a fixed order, so that records can be compared as JSON. */
 export function genesisOf({ clusterId, clusterName, voters }: Genesis): Genesis {
   return { clusterId, clusterName, voters: voters.map(({ id, incarnation }) => ({ id, incarnation })) };
 }

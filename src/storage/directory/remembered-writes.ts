@@ -1,7 +1,7 @@
 /**
- * Stores how many durable writes each other node has reported, in a small sealed file. With it this node can notice,
- * after a restart too, that another node runs on an older copy of its data directory
- * (server/cluster/write-counts.ts).
+ * Stores how many durable writes each peer has reported, in a small checksummed file. If a peer later reports a lower
+ * count, it is running on an older copy of its data directory (server/cluster/write-counts.ts). The file lets this node
+ * detect that even after its own restart.
  */
 import { parseSealedJson, sealJson } from '../contract/sealed-json.ts';
 import { sealState } from '../contract/sealed.ts';

@@ -1,10 +1,10 @@
 /**
- * Replaces a data directory that can no longer be used. The node starts again as a new member with the same name and a
- * new incarnation. This is safe for Raft: to the other nodes the old member is a server that died, and the new member
- * has not voted or acknowledged anything yet.
+ * Replaces a data directory that can no longer be used. The node starts again as a new member, with the same name and a
+ * new random directory id. This is safe for Raft: the other nodes see the old member as a failed server, and the new
+ * member has not voted or acknowledged anything yet.
  *
- *   1  set aside   move the identity into `lost/`, then everything else
- *   2  create      write the log, then the watermark, then the identity, with the reason
+ *   1  set aside   move the identity file into `lost/`, then all other files
+ *   2  create      create an empty log, its watermark file, and last a new identity file that records the reason
  *   3  clean up    once the node is a member of its cluster again, delete `lost/`
  *
  * A directory that has `lost/` but no identity is an unfinished replacement, and the next start continues it.
@@ -19,16 +19,16 @@ import { decodeIdentity, IDENTITY_FILE, type Identity, type Replaced } from './i
 import type { Place } from '../contract/interfaces.ts';
 
 /**
- * Whether the error means that data is lost for good. A failing disk, a lock or a missing permission says nothing about
- * the data, and another version of Quorate may still be able to read it.
+ * Whether the error means that data is permanently lost. Disk errors, lock conflicts and missing permissions do not
+ * count, because the data may be intact. Nor does an unsupported format, which another version of Quorate can read.
  */
 export function isLoss(error: unknown): error is QuorateError {
   return QuorateError.is(error) && (error.code === 'RECOVERING' || error.code === 'CORRUPT');
 }
 
 /**
- * Whether the cluster has other voters from which lost data could be fetched. If the identity or its genesis record is
- * unknown, returns `hasPeers`.
+ * Whether the cluster has other voters from which lost data could be fetched. If the directory does not say which
+ * cluster it belongs to, returns `hasPeers`, which comes from the node's configuration.
  */
 export function hasOthers(identity: Identity | null, hasPeers: boolean): boolean {
   if (identity === null || identity.genesis === null) return hasPeers;
@@ -38,7 +38,7 @@ export function hasOthers(identity: Identity | null, hasPeers: boolean): boolean
   return (identity.membership?.membership.voters ?? founders).some((id) => id !== self);
 }
 
-/** Describes what is in `lost/`, for the identity of the new directory. */
+/** Describes the old directory that was moved to the subfolder `lost/`, for storing in the new identity file. */
 export async function replacedIn({ files, path }: Place, reason: string): Promise<Replaced> {
   const record = await files.read(`${LOST_FOLDER}/${IDENTITY_FILE}`);
   const former = record === null ? null : identityIn(record, path);

@@ -1,4 +1,4 @@
-/** FileEngine on node:fs, for the files beside LevelDB. */
+/** Implements `FileEngine` with node:fs, for the files of a data directory that are outside LevelDB. */
 import { closeSync, constants, open, write } from 'node:fs';
 import { mkdir, open as openFile, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -11,7 +11,8 @@ const PRIVATE_FOLDER = 0o700;
 interface OpenFile {
   readonly descriptor: number;
   /**
-   * Number of writes in flight. Closing waits for them, because a closed descriptor could be reused for another file.
+   * Number of writes in flight. The file is closed only when this is 0. Otherwise the descriptor could be reused, and a
+   * pending write could go to another file.
    */
   writes: number;
   isForgotten: boolean;
@@ -125,7 +126,7 @@ export class NodeFileEngine implements FileEngine {
   }
 }
 
-/** Writes all of `content`, continuing after short writes. On a nearly full disk the next write reports the error. */
+/** Writes all of `content`, retrying after partial writes. If the disk is full, the retry reports the error. */
 function writeAll(
   descriptor: number,
   offset: number,

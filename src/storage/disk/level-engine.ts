@@ -7,7 +7,7 @@ import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } fro
 import { corrupt, ioFailed, locked } from '../contract/refusals.ts';
 
 declare module 'level' {
-  /** The types of `level` declare only methods that also exist in browsers. `compactRange` exists only in Node.js. */
+  /** Adds `compactRange`, which exists only in Node.js and is therefore missing from the types of `level`. */
   interface Level<KDefault, VDefault> {
     compactRange(start: KDefault, end: KDefault): Promise<void>;
   }
@@ -15,14 +15,16 @@ declare module 'level' {
 
 type Database = Level<Uint8Array, Uint8Array>;
 
-/** Read-ahead buffer of an iterator, in bytes. With the default of 16 KiB, each block would be fetched separately. */
+/**
+ * Read-ahead buffer of an iterator, in bytes. With the default of 16 KiB, each large record would be a separate read.
+ */
 const SCAN_BYTES = 1024 * 1024;
 /** Greater than every key of the log. */
 const BEHIND_ALL = new Uint8Array(16).fill(0xff);
 /** Maximum number of records per page. For small records the count, not the size, determines the cost of a read. */
 const PAGE_RECORDS = 1_000;
 
-/** Takes the lock of the database, or rejects with DATA_LOCKED. The folder must exist. */
+/** Opens and locks the LevelDB database in the existing folder `location`. Rejects with DATA_LOCKED if it is in use. */
 export async function openLevelEngine(location: string, options: OpenEngineOptions): Promise<LevelEngine> {
   const database: Database = new Level(location, {
     keyEncoding: 'view',
@@ -43,11 +45,11 @@ export async function openLevelEngine(location: string, options: OpenEngineOptio
 export class LevelEngine implements KeyValueEngine {
   readonly #database: Database;
   readonly #location: string;
-  /** Writes a batch. `done` runs outside the promise, so that an exception in it is not swallowed as a rejection. */
+  /** Writes a batch. Calls `done` outside the promise chain, so that an exception in `done` is not swallowed. */
   readonly #commit: (batch: EngineBatch, done: (error: Error | null) => void) => void;
   /**
-   * LevelDB's lock file, kept open with the database. Closing any descriptor of a file releases the process's POSIX
-   * locks on it.
+   * A descriptor of LevelDB's lock file, used to detect the file's removal. It must stay open as long as the database,
+   * because closing any descriptor of a file releases the process's POSIX locks on that file.
    */
   readonly #lockFile: number;
   #closed = false;
@@ -83,9 +85,9 @@ export class LevelEngine implements KeyValueEngine {
       const records = await iterator.nextv(PAGE_RECORDS);
       // Seek only if the database has records: LevelDB aborts the process on a seek in an empty database.
       if (records.length > 0) {
-        // Move the iterator past the end, so that it drops the page. An iterator retains what it read last, even when
-        // closed, until V8 collects it, and V8 does not see that memory. Without this, a restart held the whole log in
-        // memory.
+        // Move the iterator past the last key, so that it frees the records it just read. Otherwise even a closed
+        // iterator keeps them in native memory until it is garbage collected. V8 does not count that memory, so a
+        // restart would hold the whole log in memory.
         iterator.seek(BEHIND_ALL);
         // Ignore errors of this extra read: damage at the end of the log is no reason to refuse this page.
         await iterator.nextv(1).catch(() => []);
@@ -108,8 +110,8 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Forces a LevelDB compaction of the range to free the space of deleted records. On its own, LevelDB compacts only
-   * when a level has many tables, because the tables of a log do not overlap (log-records.ts).
+   * Forces a LevelDB compaction of the range, to free the space of deleted records. LevelDB would rarely compact the
+   * range by itself, because the log's tables do not overlap (log-records.ts).
    */
   reclaim(gte: Uint8Array, lte: Uint8Array): void {
     this.#database.compactRange(gte, lte).catch(() => {});
@@ -123,9 +125,9 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Returns DATA_LOCKED if the lock file was removed, since another process could then open the database; otherwise
-   * null. A batch is acknowledged only if the file still exists after the sync, so any process that opens the database
-   * later finds the batch. The check is one fstat of about 2 µs, without disk access.
+   * Returns a DATA_LOCKED error if the lock file was removed, since another process could then open the database;
+   * otherwise null. This check runs after each sync, before the batch is acknowledged. So a process that opens the
+   * database later sees every acknowledged batch. The check is one fstat of about 2 µs, without disk access.
    */
   #lockLost(): Error | null {
     if (fstatSync(this.#lockFile).nlink > 0) return null;
@@ -149,8 +151,8 @@ async function writeSynced(database: Database, { deletes, puts }: EngineBatch): 
 }
 
 /**
- * Maps a failure to open LevelDB to an error code. An "IO error" counts as a disk failure, because the caller has
- * already checked for lost files.
+ * Converts a failure to open LevelDB into DATA_LOCKED, IO_FAILED or CORRUPT. LevelDB also reports a missing file as an
+ * "IO error", but the caller has already checked for missing files. So an "IO error" here is a disk failure.
  */
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = told(error);
@@ -159,7 +161,7 @@ function openingError(location: string, error: unknown): Error {
   return corrupt(`the database ${location} cannot be opened: ${cause.message}`, error);
 }
 
-/** LevelDB's messages (util/env_posix.cc) for a file that is gone and for one that is too short. */
+/** Matches LevelDB's error messages for a missing file and for a truncated file (util/env_posix.cc). */
 const FILE_IS_BROKEN = /No such file|Invalid argument/u;
 
 /** Maps a read error to CORRUPT if data is damaged or gone, and to IO_FAILED if it may be readable after a restart. */
@@ -171,7 +173,7 @@ function readingError(location: string, error: unknown): Error {
   return corrupt(`the database ${location} cannot be read: ${cause.message}`, error);
 }
 
-/** Returns LevelDB's own error, which `level` wraps. */
+/** Unwraps an error of the `level` package, and returns the underlying LevelDB error with its code. */
 function told(error: unknown): { readonly code: unknown; readonly cause: Error } {
   const outer = error instanceof Error ? error : new Error(String(error));
   const cause = outer.cause instanceof Error ? outer.cause : outer;

@@ -1,4 +1,4 @@
-/** The disk of the machine: a data directory on node:fs, with LevelDB in its folder `log`. */
+/** Implements data directories on the local file system, with the LevelDB database in the subfolder `log`. */
 import { constants } from 'node:fs';
 import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -63,22 +63,24 @@ class LocalPlace implements Place {
   }
 
   async openLog(options: OpenEngineOptions): Promise<KeyValueEngine> {
-    // Check for the file CURRENT first: LevelDB would leave an empty folder behind even when it refuses to open.
+    // Check for LevelDB's CURRENT file before opening, because a failed open would leave an empty folder behind.
     if (!options.createIfMissing && (await this.files.read(`${LOG_FOLDER}/CURRENT`)) === null) {
       throw corrupt(`the log of ${this.path} is missing or has lost its file CURRENT`);
     }
     if (options.createIfMissing) await makeFolder(this.#log);
     else await this.#findDamage(options.damaged);
-    // All files were readable a moment ago, so an I/O error here means a failing or full disk, not a damaged log.
+    // `#findDamage` has just read the files of an existing database. So an I/O error while opening means a failing or
+    // full disk, not a damaged log.
     const engine = await openLevelEngine(this.#log, options);
-    // LevelDB does not sync its folder after it has written CURRENT.
+    // Sync the folder, because LevelDB does not sync it after writing its CURRENT file.
     await syncFolder(this.#log);
     return engine;
   }
 
   async #findDamage(damaged: OpenEngineOptions['damaged']): Promise<void> {
     if ((await this.#findFlaw()) === null) return;
-    // Check again while holding the lock. The flaw may only be a running node that was changing its files.
+    // Check again while holding the lock. The files may only have looked damaged because a running node was changing
+    // them.
     const unlock = await takeLock(this.#log, this.path);
     try {
       const flaw = await this.#findFlaw();
@@ -153,7 +155,9 @@ async function makeFolder(folder: string): Promise<void> {
   });
 }
 
-/** Like `Place.list`, for callers that only read. */
+/**
+ * Lists the files of a data directory, including `snapshots/…`. Unlike `Place.list`, this needs no write permission.
+ */
 export async function listPlace(folder: string): Promise<readonly string[] | null> {
   const names = await listFolder(folder);
   if (names === null || !names.includes(SNAPSHOT_FOLDER)) return names;

@@ -1,6 +1,7 @@
 /**
- * Takes the lock of a data directory without writing to the directory. LevelDB locks its file LOCK, but writes other
- * files first. So an empty database is opened in a temporary folder, with a LOCK that is a symlink to the real file.
+ * Takes the lock of a data directory without writing to the directory. Opening its LevelDB database would lock the file
+ * LOCK, but would also write other files. So this module opens an empty database in a temporary folder instead, where
+ * LOCK is a symlink to the real lock file.
  */
 import { constants } from 'node:fs';
 import { access, mkdtemp, rm, symlink } from 'node:fs/promises';
@@ -17,8 +18,9 @@ const NOBODY_RUNS: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR
 const NOT_ALLOWED: ReadonlySet<string | undefined> = new Set(['EACCES', 'EPERM']);
 
 /**
- * Rejects with DATA_LOCKED while a node uses the directory. `log`: the folder of its database; `scratch`: a folder for
- * temporary files, if not the usual one. Returns a function that releases the lock.
+ * Locks a data directory and returns a function that releases the lock. Rejects with DATA_LOCKED while a node uses the
+ * directory. `log` is the folder of its LevelDB database. `scratch` is a folder for temporary files, and defaults to
+ * the system's temporary folder.
  */
 export async function takeLock(log: string, scratch?: string): Promise<() => Promise<void>> {
   const lock = path.join(log, LOCK_FILE);
@@ -38,9 +40,7 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
   });
 }
 
-/**
- * Returns the error for a user without write access to the lock file, who cannot find out whether a node is running.
- */
+/** Returns the error for a user who lacks write access to the lock file, and so cannot check for a running node. */
 function notOurs(folder: string, error: unknown): QuorateError {
   const hint = 'Run this as the user that the node runs as, or on a copy of the directory.';
   return unusable(
@@ -51,7 +51,10 @@ function notOurs(folder: string, error: unknown): QuorateError {
   );
 }
 
-/** Returns the error for an unusable temporary folder. It names that folder, so it is not mistaken for damaged data. */
+/**
+ * Returns the error for an unusable temporary folder. The message names that folder, so that the operator does not
+ * suspect the data directory.
+ */
 function noScratch(folder: string, error: unknown): QuorateError {
   const why = error instanceof Error ? error.message : String(error);
   const hint = 'Set TMPDIR to a folder on a disk with room, such as /dev/shm.';

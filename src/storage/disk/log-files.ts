@@ -1,4 +1,4 @@
-/** The files of the log's database, for reading them without LevelDB, and the message for their damage. */
+/** Helpers for reading the log's LevelDB files directly, without LevelDB, and for reporting damage in those files. */
 import { LOG_FOLDER } from '../directory/folder.ts';
 import type { FileEngine, OpenEngineOptions } from '../contract/interfaces.ts';
 import { type DatabaseFiles, type FileFlaw, isHarmless } from '../level-files/read-database.ts';
@@ -9,7 +9,10 @@ export function logFiles(names: readonly string[], files: Pick<FileEngine, 'read
   return { names, read: (name) => files.read(`${LOG_FOLDER}/${name}`) };
 }
 
-/** Throws CORRUPT for a flaw in the log's files, unless the flaw is harmless and `damaged` is there to report it to. */
+/**
+ * Reports damage in the log's LevelDB files. If the damage lost no data and the `damaged` callback is given, passes a
+ * warning to the callback. Otherwise throws CORRUPT.
+ */
 export function refuseOrTell(folder: string, flaw: FileFlaw, damaged: OpenEngineOptions['damaged']): void {
   const where = `${LOG_FOLDER}/${flaw.file}, at byte ${flaw.offset}: ${flaw.what}`;
   if (damaged === undefined || !isHarmless(flaw))

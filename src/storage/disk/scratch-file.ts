@@ -3,12 +3,12 @@
  * unlinked as soon as it is open, and disappears with the process. After a restart the state is rebuilt from snapshot
  * and log.
  *
- *   slots of 64 KiB      a block takes as many as it needs, wherever they are free
+ *   slots of 64 KiB      the unit of allocation; a block of values occupies any free slots, adjacent or not
  *   pages of 4 KiB       the unit of reading and checking; their CRC-32s stay in memory
  *
  * Reading a value of 256 B reads one page, which takes about 7 µs from the system's page cache; reading the whole slot
- * would take 37 µs (Node 20). The pages read last are kept, for readers of values that were written one after the
- * other. All other caching is left to the system.
+ * would take 37 µs (Node 20). The pages that were read last stay cached, which speeds up reads of adjacent values. All
+ * other caching is left to the operating system.
  */
 import { closeSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
@@ -103,7 +103,10 @@ export class ScratchFile implements ColdBlocks {
     return result;
   }
 
-  /** Returns a view that is valid until the next read. `slotBytes` is how much of the slot is written. */
+  /**
+   * Reads the bytes [from, to) of a slot. The result is a view that is valid only until the next read. `slotBytes` is
+   * the number of bytes in the slot that hold data.
+   */
   #readSlot(slot: number, from: number, to: number, slotBytes: number): Uint8Array {
     const firstPage = Math.floor(from / PAGE_BYTES);
     const start = firstPage * PAGE_BYTES;
@@ -155,7 +158,8 @@ export class ScratchFile implements ColdBlocks {
   }
 
   /**
-   * Returns the error for a checksum mismatch. It is IO_FAILED, because CORRUPT would make the node give up its log.
+   * Returns the error for a checksum mismatch. The code is IO_FAILED, not CORRUPT, because CORRUPT would make the node
+   * discard its log, which is not affected.
    */
   #altered(): QuorateError {
     const message = `the scratch file ${this.#path} returned other bytes than were written to it`;

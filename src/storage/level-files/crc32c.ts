@@ -1,5 +1,6 @@
 /**
- * The checksum of LevelDB's files: CRC-32C. It is stored masked, because a CRC over data that contains CRCs is weak.
+ * Computes CRC-32C, the checksum in LevelDB's files. LevelDB stores it masked (rotated, plus a constant), because a CRC
+ * is weak over data that itself contains CRCs.
  */
 const POLYNOMIAL = 0x82f63b78;
 const MASK_DELTA = 0xa282ead8;

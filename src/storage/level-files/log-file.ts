@@ -1,8 +1,11 @@
 /**
- * Reads LevelDB's log files and its MANIFEST, which have the same format: records in blocks of 32 KiB, split into
- * pieces where they do not fit.
+ * Reads LevelDB's write-ahead logs and its MANIFEST, which have the same format. A file consists of 32 KiB blocks, and
+ * a record that crosses a block boundary is split into fragments ("pieces" in this file). Each fragment has:
  *
- *   piece   CRC-32C of the rest, 4 bytes · length, 2 bytes · 1 whole, 2 first, 3 middle, 4 last · data
+ *   4 bytes   CRC-32C of the type and the data
+ *   2 bytes   length of the data
+ *   1 byte    type: 1 whole record, 2 first fragment, 3 middle fragment, 4 last fragment
+ *   the data
  */
 import { ByteCursor } from './byte-cursor.ts';
 import { maskedCrc } from './crc32c.ts';
@@ -17,7 +20,7 @@ export type LogPart =
   | { readonly kind: 'record'; readonly offset: number; readonly data: Uint8Array }
   /** A damaged record. After a bad checksum or length the rest of its 32 KiB block is skipped, as LevelDB does. */
   | { readonly kind: 'damaged'; readonly offset: number; readonly what: string }
-  /** The file ends within a record: the process ended while it wrote, or a length is damaged. */
+  /** The file ends within a record. Either the process crashed while writing it, or a length field is damaged. */
   | { readonly kind: 'torn'; readonly offset: number };
 
 export function* readLogFile(file: Uint8Array): Generator<LogPart> {

@@ -1,6 +1,7 @@
 /**
- * Finds LevelDB's current files (db/version_edit.cc). The MANIFEST is a log of changes, each a list of tagged fields.
- * Tables that it no longer names may still exist, with keys that were deleted since.
+ * Parses LevelDB's MANIFEST to find the files that are in use (db/version_edit.cc). The MANIFEST is a log of changes,
+ * each a list of tagged fields. Obsolete tables may still exist on disk, and must be ignored: they can hold deleted
+ * keys.
  */
 import { ByteCursor, DamagedBytes } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
@@ -54,7 +55,7 @@ function readEdit(cursor: ByteCursor, found: Found): void {
 
 function readField(tag: number, cursor: ByteCursor, found: Found): void {
   switch (tag) {
-    // The name of LevelDB's comparator.
+    // Skip the name of LevelDB's comparator (tag 1).
     case 1:
       cursor.string();
       break;

@@ -1,7 +1,7 @@
 /**
- * Reads a LevelDB database from its files. LevelDB itself writes whenever it opens one, stops at the first missing
- * file, and never says where it found damage. Only keys stay in memory. A value is read again when needed, with its
- * whole file of a few megabytes.
+ * Reads a LevelDB database directly from its files. LevelDB itself is unsuitable for inspection: it writes whenever it
+ * opens a database, stops at the first missing file, and does not say where it found damage. This reader keeps only the
+ * keys in memory. To get a value, it reads the value's whole file (a few megabytes) again.
  */
 import { DamagedBytes } from './byte-cursor.ts';
 import { readLogFile } from './log-file.ts';
@@ -16,18 +16,20 @@ const MISSING = 'it is missing';
 /** Damage in a database file, and where it is. */
 export interface FileFlaw {
   readonly file: string;
-  /** The first damaged byte; 0 for a missing file. */
+  /** The offset of the first damaged byte; 0 for a missing file. */
   readonly offset: number;
   readonly what: string;
 }
 
 export interface ReadDatabase {
-  /** All present keys as latin1, in no order. */
+  /** All keys in the database, as latin1 strings, in no particular order. */
   readonly keys: readonly string[];
-  /** Rejects if the value can no longer be read. */
+  /** Reads the value of a key from its file. Rejects if the value can no longer be read. */
   read(key: string): Promise<Uint8Array>;
   readonly flaws: readonly FileFlaw[];
-  /** The flaw that keeps LevelDB from opening the database, or null. If set, `keys` has the keys still readable. */
+  /**
+   * The damage that makes the database unsafe to open, or null. If set, `keys` lists the keys that are still readable.
+   */
   readonly unusable: FileFlaw | null;
 }
 
@@ -52,9 +54,9 @@ export async function readDatabase(files: DatabaseFiles): Promise<ReadDatabase> 
 }
 
 /**
- * Returns why LevelDB must not open the database; null if it may. LevelDB does not verify the checksums of its tables,
- * and a damaged record can abort the process, at opening or much later. So all tables are verified here first. LevelDB
- * skips damage in its write-ahead logs, and recovery.ts then notices what is missing.
+ * Returns damage that makes the database unsafe to open with LevelDB; null if there is none. Verifies all tables,
+ * because LevelDB does not check their checksums, and a damaged record can abort the process at any later time. Damage
+ * in write-ahead logs is not reported: LevelDB skips it, and recovery.ts then detects the missing data.
  */
 export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
   const { live, unusable } = await findLive(files);
@@ -67,7 +69,10 @@ export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
   return await findDamagedTable(files, tables);
 }
 
-/** Returns the first serious flaw of the tables, or else a harmless flaw, or null. Reads one table ahead. */
+/**
+ * Verifies the tables and returns the first damage that affects data. Failing that, returns the first harmless damage
+ * (to a Bloom filter), or null. Reads the next table while it verifies the current one.
+ */
 async function findDamagedTable(files: DatabaseFiles, tables: readonly string[]): Promise<FileFlaw | null> {
   let next = readAhead(files, tables[0]);
   let harmless: FileFlaw | null = null;
@@ -83,7 +88,7 @@ async function findDamagedTable(files: DatabaseFiles, tables: readonly string[])
   return harmless;
 }
 
-/** Starts reading a table early. A failure is not an unhandled rejection if the caller never awaits the result. */
+/** Starts reading a table early. The empty `catch` prevents an unhandled rejection if the result is never awaited. */
 function readAhead(files: DatabaseFiles, table: string | undefined): Promise<Uint8Array | null> {
   const content = table === undefined ? Promise.resolve(null) : files.read(table);
   content.catch(() => {});
@@ -101,7 +106,7 @@ async function assertLogsCanBeRead(files: DatabaseFiles, live: LiveFiles): Promi
   }
 }
 
-/** Whether the flaw affects only a table's filters, so that LevelDB can safely read the table. */
+/** Whether the damage affects only a table's Bloom filters, so that LevelDB can safely read the table. */
 export function isHarmless({ what }: FileFlaw): boolean {
   return what === FILTERS_DAMAGED;
 }
@@ -125,7 +130,7 @@ interface FoundLive {
   readonly unusable: FileFlaw | null;
 }
 
-/** CURRENT names the current MANIFEST. */
+/** Returns the files that LevelDB is using. They are listed in the MANIFEST, whose name is in the file CURRENT. */
 async function findLive(files: DatabaseFiles): Promise<FoundLive> {
   const current = await files.read('CURRENT');
   if (current === null) return lost('CURRENT', 0, MISSING);
@@ -164,7 +169,8 @@ class Found {
   }
 
   /**
-   * Indexes the keys of one file. Damage in a write-ahead log is only noted; in a table it marks the database unusable.
+   * Indexes the keys of one file and records any damage. A damaged table makes the database unusable; a damaged
+   * write-ahead log does not.
    */
   take(file: string, content: Uint8Array): void {
     for (const part of partsOf(file, content)) {
@@ -225,7 +231,10 @@ class Found {
   }
 }
 
-/** Yields the versions and the damage in a table or log file. A torn last record of a log is normal after a crash. */
+/**
+ * Yields the key versions and the damage in a table or write-ahead log. An incomplete last record in a log is ignored,
+ * because that is normal after a crash.
+ */
 function* partsOf(file: string, content: Uint8Array): Generator<TablePart> {
   if (!LOG_NAME.test(file)) return yield* readTable(content);
   for (const part of readLogFile(content)) {

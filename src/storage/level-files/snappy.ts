@@ -31,7 +31,10 @@ export function unsnapped(compressed: Uint8Array): Uint8Array {
   return output;
 }
 
-/** Returns the length of a literal. Up to 60 it is in the tag; otherwise the tag says how many length bytes follow. */
+/**
+ * Returns the length of a literal. Lengths up to 60 are encoded in the tag itself. For longer literals, the tag gives
+ * the number of length bytes that follow.
+ */
 function literalLength(tag: number, input: ByteCursor): number {
   return tag < 60 ? tag + 1 : input.fixed(tag - 59) + 1;
 }

@@ -1,9 +1,14 @@
 /**
- * A block of a table: records in order, then how it is stored.
+ * Parses one block of a LevelDB table. A block consists of:
  *
- *   block    records · where keys stand in full, 4 bytes each · their number, 4 bytes
- *            then 1 byte: 0 as it is, 1 Snappy · CRC-32C, 4 bytes
- *   record   bytes shared with the key before · length of the rest · length of the value · rest · value
+ *   the records, in key order
+ *   4 bytes each   offsets of the restart points, which are the records that store their whole key
+ *   4 bytes        number of restart points
+ *   1 byte         compression of everything above: 0 none, 1 Snappy
+ *   4 bytes        CRC-32C
+ *
+ * A record has three varints: the length of the prefix shared with the previous key, the length of the rest of the key,
+ * and the length of the value. The rest of the key and the value follow.
  */
 import { ByteCursor, DamagedBytes } from './byte-cursor.ts';
 import { maskedCrc } from './crc32c.ts';

@@ -1,7 +1,11 @@
 /**
- * Reads LevelDB's tables: blocks of records (table-block.ts), an index of them, and the position of the index.
+ * Reads LevelDB's table files. A table consists of these parts, in order:
  *
- *   blocks · filters · list of the filters · index · 48 bytes: where both lie, zeros, a magic number
+ *   data blocks       the records (table-block.ts)
+ *   filter block      Bloom filters
+ *   metaindex block   the location of the filter block
+ *   index block       the location of each data block
+ *   footer            48 bytes: the locations of the metaindex and index blocks, zero padding, and a magic number
  *
  * A record's key is the user's key plus 8 bytes: one type byte (1 put, 0 deletion) and a 7-byte sequence number.
  */
@@ -13,10 +17,10 @@ const MAGIC = Uint8Array.of(0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb);
 const SUFFIX_BYTES = 8;
 /** The type byte of a put. A deletion has type 0, and higher types are invalid. */
 const PUT = 1;
-/** Describes the only harmless damage of a table: a node never reads the Bloom filters, but needs all other parts. */
+/** The message for damaged Bloom filters. This is the only harmless damage in a table: Quorate never reads filters. */
 export const FILTERS_DAMAGED = 'its filters are damaged';
 
-/** One version of a key. */
+/** One put or deletion of a key. The version with the highest `sequence` number is the current one. */
 export interface Version {
   readonly key: Uint8Array;
   readonly sequence: number;
@@ -32,7 +36,7 @@ export interface TableDamage {
 
 export type TablePart = { readonly kind: 'versions'; readonly versions: readonly Version[] } | TableDamage;
 
-/** Yields all key versions that can be read from a table, continuing past damage, and the damage itself. */
+/** Yields all readable key versions in a table, and a report for each damaged part. Continues past damage. */
 export function* readTable(file: Uint8Array): Generator<TablePart> {
   for (const part of partsOf(file)) {
     if (part.kind === 'damaged') yield part;
@@ -40,7 +44,10 @@ export function* readTable(file: Uint8Array): Generator<TablePart> {
   }
 }
 
-/** Verifies a table's checksums without parsing its records. Returns the first damage, filters last; null for none. */
+/**
+ * Verifies a table's checksums without parsing its records. Returns the first damage found, or null. The Bloom filters
+ * are checked last, so that their harmless damage does not hide serious damage.
+ */
 export function findDamage(file: Uint8Array): TableDamage | null {
   for (const part of partsOf(file)) {
     if (part.kind === 'damaged') return part;
@@ -108,7 +115,7 @@ function* readVersions(file: Uint8Array, handle: Handle): Generator<TablePart> {
   yield { kind: 'versions', versions: versions.filter((version) => version !== null) };
 }
 
-/** Returns null for a key that LevelDB does not understand. */
+/** Splits LevelDB's internal key into user key, type and sequence number. Returns null if the key is malformed. */
 function versionOf(internalKey: Uint8Array, value: Uint8Array): Version | null {
   const end = internalKey.length - SUFFIX_BYTES;
   if (end < 0) return null;

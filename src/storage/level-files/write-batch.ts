@@ -1,6 +1,7 @@
 /**
- * Reads a record of a log file (db/write_batch.cc): first sequence, 8 bytes · count, 4 bytes · puts (1, key, value),
- * deletions (0, key).
+ * Parses a write batch, which is one record of LevelDB's write-ahead log (db/write_batch.cc). It holds the first
+ * sequence number (8 bytes), the number of operations (4 bytes), and the operations. A put is the byte 1, a key and a
+ * value. A deletion is the byte 0 and a key.
  */
 import { ByteCursor, DamagedBytes } from './byte-cursor.ts';
 import type { Version } from './table-file.ts';

@@ -1,11 +1,11 @@
 /**
- * A block holds consecutive entries under one LevelDB key. It has a checksum (sealed.ts) and names the block before it
- * (chain.ts). An entry with a key of its own costs LevelDB 7 to 10 µs; when a hundred share a block, each costs 1.5 to
- * 3 µs.
+ * Encodes and decodes blocks. A block holds consecutive log entries under one LevelDB key. It has a checksum
+ * (sealed.ts) and the hash of the previous block (chain.ts). Blocks save time: LevelDB needs 7 to 10 µs for an entry
+ * with its own key, but only 1.5 to 3 µs per entry for a block of 100.
  *
  *   offset 0   CRC-32, version   5 bytes
  *          5   length            4 bytes, of the whole block
- *          9   previous point    32 bytes; the block's first index is the one after it
+ *          9   previous          32 bytes: last index, last term and hash of the previous block
  *         41   first term        8 bytes
  *         49   last index        8 bytes
  *         57   last term         8 bytes
@@ -39,9 +39,9 @@ export interface Block {
   readonly previous: ChainPoint;
   /** The block's entries; never empty. */
   readonly entries: readonly Entry[];
-  /** The chain point of the last entry, which is `previous` of the next block. */
+  /** The last entry's index and term, and the hash of the log up to there. The next block stores it as `previous`. */
   readonly end: ChainPoint;
-  /** The bytes to store. */
+  /** The encoded block, which is stored as one LevelDB value. */
   readonly value: Uint8Array;
 }
 
@@ -50,7 +50,7 @@ export type DecodedBlock =
   | { readonly kind: 'damaged' }
   | { readonly kind: 'unsupported'; readonly version: number };
 
-/** `entries` must follow `previous` and have at least one entry. */
+/** Encodes `entries` as one block. `entries` must not be empty, and must start at index `previous.index + 1`. */
 export function encodeBlock(previous: ChainPoint, entries: readonly Entry[]): Block {
   const first = entries[0];
   const last = entries.at(-1);

@@ -1,8 +1,8 @@
 /**
- * Keys of the log's database: a tag byte and an index that sorts as a number. log-records.ts explains their order.
+ * The keys of the log's LevelDB database. Indexes are encoded so that keys sort in index order (see log-records.ts).
  *
- *   'b' index       a block, by its first index
- *   'b' index 's'   a state record, by the index at which the log ended
+ *   'b' index       a block of entries; `index` is its first entry
+ *   'b' index 's'   a state record (term, vote and log bounds); `index` is the log's last entry when it was written
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { getUint53, setUint53, UINT53_BYTES } from '../../wire/bytes/uint53.ts';
@@ -25,7 +25,10 @@ export function blockKey(first: LogIndex): Uint8Array {
   return key;
 }
 
-/** Returns the key of the state record for a log that ends at `end`. It sorts after all blocks of that log. */
+/**
+ * Returns the key for the state record (term, vote and log bounds) of a log whose last index is `end`. The key sorts
+ * after the keys of all entries up to `end`.
+ */
 export function stateKey(end: LogIndex): Uint8Array {
   const key = new Uint8Array(BLOCK_KEY_BYTES + 1);
   key.set(blockKey(end));
@@ -33,7 +36,7 @@ export function stateKey(end: LogIndex): Uint8Array {
   return key;
 }
 
-/** Returns the next possible key. */
+/** Returns the smallest key that sorts after `key`. */
 export function keyBehind(key: Uint8Array): Uint8Array {
   return Buffer.concat([key, Uint8Array.of(0)]);
 }

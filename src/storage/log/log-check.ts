@@ -1,6 +1,6 @@
 /**
- * Checks the log on disk while it is in use, a few records at a time: each record's checksum, and that it continues the
- * hash chain. Otherwise damage would be found only when a follower or a restart needs the data.
+ * Verifies the log on disk in the background, a few records at a time. Checks each record's checksum and its link in
+ * the hash chain. Without this check, damage would be found only when a follower or a restart needs the data.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -10,20 +10,25 @@ import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import { firstIndexOf, stateKey } from './keys.ts';
 import { stateOf } from './log-records.ts';
 
-/** Number of records that one check reads. About half of them are blocks, which makes about 4 MiB with full blocks. */
+/**
+ * Number of LevelDB records that one check reads. Typically half of them are blocks of entries, about 4 MiB if full.
+ */
 const PAGE_RECORDS = 32;
 
 export interface CheckedBlocks {
   readonly bytes: number;
-  /** The log is sound up to here. The next check continues from this point. */
+  /** The log is intact up to this point. The next check continues from here. */
   readonly sound: ChainPoint;
   /** Whether there is more to check. */
   readonly goesOn: boolean;
-  /** The first index that cannot be read; null if all is sound. */
+  /** The first index that cannot be read; null if no damage was found. */
   readonly damagedAt: LogIndex | null;
 }
 
-/** Checks one page of records after `after`. `end` is the end of the log, where a state record must come last. */
+/**
+ * Verifies the next page of records, starting after the point `after`. `end` is the end of the log. The last record
+ * there must be a state record (term, vote and log bounds); otherwise the log counts as damaged.
+ */
 export async function checkBlocks(
   engine: KeyValueEngine,
   after: ChainPoint,
@@ -59,8 +64,9 @@ async function readPage(
 }
 
 /**
- * Verifies one record and returns the chain point after it: a block's end, or `before` for a state record. Returns null
- * if the record is damaged or does not continue the log from `before`.
+ * Verifies one record against `before`, the point up to which the log is already verified. Returns the new verified
+ * point, which is unchanged for a record without entries. Returns null if the record is damaged or breaks the hash
+ * chain.
  */
 function endOf(record: EngineRecord, before: ChainPoint): ChainPoint | null {
   const first = firstIndexOf(record.key);

@@ -1,11 +1,11 @@
 /**
- * Removes the beginning of the log: whole blocks, a few with each write. They are looked up between the writes.
+ * Removes compacted entries from the start of the log. Only whole blocks of entries are removed, a few with each write.
+ * The blocks to remove are looked up between writes.
  *
- *   ├──┬───┬──┬─────┬──┬── …      blocks
- *   base         ▲ through
- *   ╰─ removed ──╯                the third one ends above it and stays
+ *   ├─────┬─────┬─────────┬── …     blocks
+ *   ╰─ removed ─╯    ▲ through      the third block stays, because it ends after `through`
  *
- * State records are removed with the blocks before them.
+ * The outdated state records (term, vote and log bounds) between the removed blocks are deleted with them.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import { decodeBlock } from './block-codec.ts';
@@ -14,12 +14,12 @@ import type { KeyValueEngine } from '../contract/interfaces.ts';
 import { blockKey, FIRST_KEY, firstIndexOf, stateKey } from './keys.ts';
 
 /**
- * Maximum keys that one write deletes. A write usually adds two keys, so the log can shrink 64 times as fast as it
- * grows.
+ * Maximum number of keys that compaction deletes in one write. A write usually adds two keys, so the log can shrink 64
+ * times as fast as it grows.
  */
 const KEYS_A_WRITE = 128;
 
-/** The part of a write that removes blocks. */
+/** One step of compaction: the keys to delete, and the new last compacted entry (`base`). */
 export interface Compacted {
   readonly base: ChainPoint;
   readonly deletes: readonly Uint8Array[];
@@ -30,15 +30,15 @@ export class LogCompaction {
   readonly #found: () => void;
   #base: ChainPoint;
   #through: LogIndex;
-  /** The end of the log, if the whole log can be removed. */
+  /** The log's last entry if all entries may be removed; otherwise null. */
   #end: ChainPoint | null = null;
   /** True from the start of a lookup of blocks to remove until the write that removes them is durable. */
   #isUnderWay = false;
   #next: Compacted | null = null;
-  /** Blocks were removed, and their disk space is not free yet. */
+  /** True if blocks were deleted, but the database has not yet been asked to free their disk space. */
   #holdsRoom = false;
 
-  /** `found` is called when blocks were found that the next write can remove. */
+  /** `found` is called whenever deletions are ready to be included in the next write. */
   constructor(engine: KeyValueEngine, base: ChainPoint, found: () => void) {
     this.#engine = engine;
     this.#found = found;
@@ -51,12 +51,15 @@ export class LogCompaction {
     return this.#through;
   }
 
-  /** Whether there is something to remove. */
+  /** Whether deletions are ready and waiting to be included in the next write. */
   get isWaiting(): boolean {
     return this.#next !== null;
   }
 
-  /** Allows removal up to `through`; a lower value is ignored. Pass the log's `end` if the log ends at `through`. */
+  /**
+   * Allows the removal of entries up to `through`. Does nothing if that was already allowed. If `through` is the log's
+   * last index, pass the end of the log as `end`.
+   */
   raise(through: LogIndex, end: ChainPoint | null = null): void {
     if (through <= this.#through) return;
     this.#end = end;
@@ -104,8 +107,9 @@ export class LogCompaction {
 }
 
 /**
- * Returns the keys of the first blocks after `base` that end at or below `through`, and the resulting base; null if
- * there are none. `end` is the log's end if the whole log may be removed.
+ * Finds the next blocks of entries that can be deleted: those after `base` that end at or before `through`. Returns
+ * their keys and the last entry in them, or null if there are none. `end` is the log's last entry if all entries may be
+ * removed.
  */
 async function findWholeBlocks(
   engine: KeyValueEngine,
@@ -113,9 +117,11 @@ async function findWholeBlocks(
   through: LogIndex,
   end: ChainPoint | null,
 ): Promise<Compacted | null> {
-  // Start at the state record for `base`. It may still exist, because it was the newest when the base was last moved.
+  // Start at the key of the state record (term, vote and log bounds) for `base`. That record may still exist: the
+  // previous compaction kept it if it was the newest state record.
   const keys = await engine.keys(stateKey(base.index), blockKey(through), KEYS_A_WRITE);
-  // The whole log is removed, so the new base is known without reading a block, which might be damaged.
+  // All remaining entries are removed, so `end` becomes the last compacted entry. This avoids reading a block, which
+  // might be damaged.
   if (end !== null && keys.length < KEYS_A_WRITE) {
     return { base: end, deletes: [...keys, stateKey(end.index)] };
   }
@@ -131,7 +137,7 @@ async function findWholeBlocks(
   return null;
 }
 
-/** Returns the chain point at the end of the block under `key`; null if the block is missing or damaged. */
+/** Returns the last index, last term and hash of the block stored under `key`; null if it is missing or damaged. */
 async function endOfBlock(engine: KeyValueEngine, key: Uint8Array): Promise<ChainPoint | null> {
   const [record] = await engine.range(key, key, 1, false);
   const decoded = record === undefined ? null : decodeBlock(record.value);

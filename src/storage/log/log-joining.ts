@@ -1,11 +1,11 @@
 /**
- * Makes sure that the log continues where a snapshot ends. The newest snapshot decides, because only the newest may
- * have come from another node.
+ * Ensures at startup that the log continues from the newest snapshot. Only the newest snapshot is compared, because
+ * only that snapshot can have come from another node. The action depends on the snapshot's last entry:
  *
- *   log                base ├──────────────┤ end
- *   newest snapshot              ▲                   in the log: both stay as they are
- *                                ▲       ▲           beyond its end, or with another term: the log is reset
- *                      ▲                             below its base: of no use
+ *   it is in the log                        keep both the log and the snapshot
+ *   it is after the log's end               discard the log, and start an empty log after the snapshot
+ *   the log has another term at its index   discard the log, and start an empty log after the snapshot
+ *   it is before the last compacted entry   ignore the snapshot, which is too old
  */
 import type { LogIndex, Position } from '../../raft/contract/types.ts';
 import type { LogScan } from './log-scan.ts';
@@ -14,9 +14,9 @@ import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 
 /**
- * Returns the snapshot after which the log must be restarted; null if the log already continues the newest snapshot.
- * Drops snapshots that are too old or damaged. Rejects with RECOVERING if the log is compacted and no snapshot covers
- * the removed entries.
+ * Returns the snapshot that must replace the log, or null if the log already continues from the newest snapshot. Drops
+ * snapshots that are too old or damaged. Rejects with RECOVERING if the log is compacted and no snapshot covers the
+ * removed entries.
  */
 export async function snapshotAhead(
   log: LogScan,
@@ -29,7 +29,7 @@ export async function snapshotAhead(
     const { id, last } = manifest;
     if (holds(log, last)) return null;
     if (last.index <= commitHint) throw corrupt(`snapshot ${id} does not match the committed log`);
-    // Verify every chunk of the snapshot first, because the log will be deleted in its favour.
+    // Verify every chunk of the snapshot first, because the caller will delete the log and rely on the snapshot.
     if (await snapshots.isWhole(manifest)) return manifest;
     warn(`snapshot ${id} is damaged`);
     snapshots.forget(manifest);
@@ -38,7 +38,7 @@ export async function snapshotAhead(
   return null;
 }
 
-/** Whether the log contains this position. If so, log and snapshot are equal up to it (Log Matching). */
+/** Whether the log contains a snapshot's last entry. If so, they agree up to that entry (Log Matching). */
 function holds({ base, terms, end }: LogScan, { index, term }: Position): boolean {
   if (index === base.index) return term === base.term;
   return index <= end.index && terms.findLast((run) => run.from <= index)?.term === term;

@@ -1,6 +1,10 @@
 /**
- * Opens the log: reads state record and watermark, scans the log, decides whether anything is missing (recovery.ts),
- * makes it continue the snapshots (log-joining.ts), and records its end. Nothing is written before the decision.
+ * Opens the log in these steps. Nothing is written until step 2 has accepted the log.
+ *
+ * 1. Read the two records of how far the log was durable: the state record in LevelDB and the watermark file.
+ * 2. Scan the log, and refuse it if anything is damaged or missing (recovery.ts).
+ * 3. Reset the log if it does not continue from the newest snapshot (log-joining.ts).
+ * 4. Record the log's current end in the watermark file.
  */
 import type { DurableState } from '../../raft/contract/io.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
@@ -23,11 +27,14 @@ export interface OpenLogOptions {
   readonly engine: KeyValueEngine;
   readonly files: FileEngine;
   readonly snapshots: SnapshotFiles;
-  /** The directory's incarnation, as 32 hex digits. It seeds the hash chain, so another directory's log is rejected. */
+  /**
+   * The directory's random id, as 32 hex digits. It seeds the log's hash chain, so that a log copied from another
+   * directory is rejected.
+   */
   readonly incarnation: string;
   readonly genesisMembership: Membership;
   readonly schedule: Schedule;
-  /** Called with a message about each repair. */
+  /** Called with a warning about each damaged file that does not prevent the log from opening. */
   readonly warn: (message: string) => void;
   /** @default BLOCK_BYTES_MAX */
   readonly blockBytesMax?: number;
@@ -58,7 +65,7 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const snapshot = await snapshotAhead(scan, log.state.commitHint, snapshots, options.warn);
   if (snapshot !== null) {
     await beginAnew(log, snapshot, options.incarnation);
-    // Open the reset log from the start, as a restart after a crash at this point would.
+    // The log is now empty. Open it again from the beginning, exactly as a restart at this point would.
     return openLog(options);
   }
   const { state } = log;
@@ -89,14 +96,14 @@ function freshState(start: ChainPoint): StateRecord {
 }
 
 /**
- * Returns the membership to assume at the log's base: the genesis membership if the log was never compacted, and
- * otherwise that of the newest snapshot. Membership entries in the log override it.
+ * Returns the membership to assume at the start of the log. That is the cluster's initial membership if the log was
+ * never compacted, and otherwise the newest snapshot's membership. Membership entries in the log override it.
  */
 function membershipAt(base: LogIndex, { snapshots, genesisMembership }: OpenLogOptions): Membership {
   return (base === 0 ? undefined : snapshots.manifests[0]?.membership) ?? genesisMembership;
 }
 
-/** Returns the state record adjusted to the scanned log: its end, and a commit hint between base and end. */
+/** Returns a copy of `record` with the log end that the scan found, and with the commit index clamped to the log. */
 function stateAt(scan: LogScan, record: StateRecord): StateRecord {
   const commitHint = Math.max(scan.base.index, Math.min(record.commitHint, scan.end.index));
   return { ...record, end: scan.end, commitHint };

@@ -1,7 +1,7 @@
 /**
- * Reads entries by index: one lookup finds the block with the first entry, and the next blocks follow in order. Each
- * read checks the blocks again, because LevelDB returns flipped bits as data (docs/storage.md). A few recent blocks
- * stay in memory, since a follower that lags behind reads consecutive ranges.
+ * Reads log entries by index. Entries are stored in blocks: one lookup finds the first block, and the following blocks
+ * are read in order. Every block read from disk is verified, because LevelDB does not detect flipped bits
+ * (docs/storage.md). Recently read blocks are cached, because a lagging follower needs consecutive ranges.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -14,8 +14,8 @@ import { readBlockAt, readBlocks } from './log-records.ts';
 import { corrupt, unsupported } from '../contract/refusals.ts';
 
 /**
- * Minimum number of bytes to read when fetching consecutive blocks. With small writes a block is a single entry, and
- * one disk access per block took most of a restart's time. Checking a page blocks the event loop for about 2 ms.
+ * Minimum number of bytes to read at once from consecutive blocks. Small writes create blocks of a single entry, and
+ * reading those one by one took most of a restart's time. Verifying this many bytes takes about 2 ms.
  */
 const PAGE_BYTES = 64 * 1024;
 /**
@@ -36,7 +36,7 @@ export class LogReader {
    * overlapped with a truncation must not cache its blocks or report missing blocks as damage.
    */
   #truncations = 0;
-  /** Entries at or below this index are not read. */
+  /** The last compacted index. Reads at or below this index return no entries. */
   #base: LogIndex;
 
   constructor(engine: KeyValueEngine, cacheBytesMax: number, base: LogIndex) {
@@ -45,7 +45,10 @@ export class LogReader {
     this.#cacheBytesMax = cacheBytesMax;
   }
 
-  /** Returns at least one entry, unless `from` was compacted or a truncation removed it during the read. */
+  /**
+   * Reads the entries from `from` to `to`, inclusive, up to about `bytesMax`. The result is empty only if the entry at
+   * `from` was compacted, or was truncated during the read.
+   */
   async read(from: LogIndex, to: LogIndex, bytesMax: number): Promise<readonly Entry[]> {
     if (from <= this.#base) return [];
     const truncations = this.#truncations;
@@ -74,7 +77,7 @@ export class LogReader {
     return entries;
   }
 
-  /** Returns null when no block holds the index. */
+  /** Returns the block that contains the entry at `index`; null if there is none. */
   async blockAt(index: LogIndex): Promise<Block | null> {
     const cached = this.#cached(index);
     if (cached !== null) return cached;
@@ -87,7 +90,9 @@ export class LogReader {
     return block;
   }
 
-  /** Returns the block after the given one, or null when there is none. A few more blocks go into the cache. */
+  /**
+   * Returns the block after the given block, or null if there is none. Also reads ahead a few blocks into the cache.
+   */
   async #blockBehind({ end }: Block, wantedBytes: number): Promise<Block | null> {
     const first = end.index + 1;
     const cached = this.#cached(first);
@@ -97,8 +102,8 @@ export class LogReader {
     if (record === undefined || firstIndexOf(record.key) !== first) return null;
     const block = checkedBlock(record, first);
     if (this.#truncations !== truncations) return block;
-    // The requested block is added last, so it is kept longest. Damaged blocks are skipped here: a read that needs one
-    // reports it.
+    // Cache the blocks that were read ahead, and then the requested block, so that it is evicted last. Skip damaged
+    // blocks; the damage is reported when a read needs such a block.
     for (const each of behind) {
       const decoded = decodeBlock(each.value);
       if (decoded.kind === 'sound' && startsAt(decoded.block, each)) this.#keep(decoded.block);
@@ -137,7 +142,7 @@ export class LogReader {
     return found;
   }
 
-  /** Makes the block the most recent one, and drops the oldest blocks beyond the limit. */
+  /** Caches the block as the most recently used. Evicts the least recently used blocks if the cache is too large. */
   #keep(block: Block): void {
     this.#drop(block);
     this.#cache.set(block.previous.index + 1, block);

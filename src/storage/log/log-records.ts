@@ -1,21 +1,25 @@
 /**
- * The records in the log's database, in the order of their keys: blocks, and after the last block of each write the
- * state record of that write. Only the newest state record counts, and it is always the last record. The others are
- * deleted with the blocks before them.
+ * Reads the records in the log's LevelDB database. Each write stores its blocks of entries, followed by a state record
+ * (term, vote and log bounds). Only the newest state record is current, and it is always the last record. Older state
+ * records are deleted by compaction. In this example of three writes, bN is a block that starts at index N, and sN is
+ * the state record of a log that ends at N:
  *
  *   b1 b11 s20 │ b21 s25 │ b26 s26 │ …
  *
- * So the keys of each write sort after those of all earlier writes, and LevelDB has no overlapping tables to merge.
- * When the state record had one fixed key, every table contained that key, and LevelDB wrote the log 2.4 times.
+ * With this layout, the keys of each write sort after those of earlier writes, so LevelDB has no overlapping tables to
+ * merge. With one fixed key for the state record, all tables overlapped, and LevelDB wrote the log 2.4 times.
  */
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { EngineRecord, KeyValueEngine } from '../contract/interfaces.ts';
 import { blockKey, FIRST_KEY, firstIndexOf, INDEX_MAX, keyBehind, LAST_KEY, stateKey } from './keys.ts';
 import { type DecodedState, decodeState } from './state-record.ts';
 
-/** Number of records to read backwards to be sure of finding a block: at most one state record follows each block. */
+/**
+ * Number of records to read backwards to be sure of finding a block of entries. Two suffice, because at most one other
+ * record (a state record) lies between two blocks.
+ */
 const RECORDS_A_BLOCK = 2;
-/** How many keys are collected at a time when the end of the log is removed. */
+/** Number of keys to read at a time when listing the keys that a truncation deletes. */
 const PAGE_KEYS = 128;
 
 /**
@@ -45,7 +49,7 @@ export async function readBlockAt(
   return records.find(isBlock);
 }
 
-/** The keys of all blocks that begin at or after `first`, and of the state records among them. */
+/** Returns the keys of all records from the block that starts at index `first` to the end of the database. */
 export async function keysFrom(engine: KeyValueEngine, first: LogIndex): Promise<readonly Uint8Array[]> {
   const keys: Uint8Array[] = [];
   for (let from = blockKey(first); ; ) {
@@ -57,13 +61,19 @@ export async function keysFrom(engine: KeyValueEngine, first: LogIndex): Promise
   }
 }
 
-/** Reads the newest state record, the last in key order. Reports `absent` if the log is empty or ends with a block. */
+/**
+ * Reads the newest state record (term, vote and log bounds), which must be the last record in the database. Reports
+ * `absent` if the database is empty or ends with a block of entries.
+ */
 export async function readState(engine: KeyValueEngine): Promise<DecodedState> {
   const [last] = await engine.range(FIRST_KEY, LAST_KEY, 1, true);
   return last === undefined || isBlock(last) ? { kind: 'absent' } : stateOf(last);
 }
 
-/** Decodes a state record. A valid record whose key does not match its `end` counts as damaged. */
+/**
+ * Decodes a state record (term, vote and log bounds). The record counts as damaged if the index in its key differs from
+ * the log end that it stores.
+ */
 export function stateOf({ key, value }: EngineRecord): DecodedState {
   const found = decodeState(value);
   const isInPlace = found.kind !== 'sound' || Buffer.compare(key, stateKey(found.state.end.index)) === 0;

@@ -1,4 +1,4 @@
-/** The writes made while opening a log that recovery.ts has accepted. Each step is durable before the next begins. */
+/** The writes that are made while opening a log, after recovery.ts has verified it. Each is durable before the next. */
 import { chainBehind } from '../contract/chain.ts';
 import type { EngineBatch, FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
 import { FIRST_KEY, LAST_KEY, stateKey } from './keys.ts';
@@ -12,19 +12,19 @@ import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './waterm
 export interface FoundLog {
   readonly engine: KeyValueEngine;
   readonly files: FileEngine;
-  /** The content of the watermark file; null when nothing was ever recorded. */
+  /** The content of the watermark file (how far the log was durable); null if the file is missing or unreadable. */
   readonly watermark: Watermark | null;
   readonly state: StateRecord;
 }
 
 /**
- * Deletes the whole log and starts a new one after the snapshot, whose entries were never in this log. After a crash at
- * any step the directory still opens:
+ * Deletes the whole log and starts an empty log after the snapshot. The directory survives a crash after either step:
  *
- *   watermark lowered to the old base   the old log is as sound as before; the next start repeats these steps
- *   batch written                       the log is empty and new; the watermark is below it and says nothing about it
+ * 1. Lower the watermark (the record of how far the log is durable) to the start of the old log. The old log is still
+ *    intact, so after a crash the next start repeats the reset.
+ * 2. Delete all entries and store the new start of the log, in one atomic batch.
  *
- * If the watermark were not lowered first, it could vouch for entries of the old log at or above the new base.
+ * Without step 1, the watermark could still name a deleted entry, and the next start would report data loss.
  */
 export async function beginAnew(
   { engine, files, watermark, state }: FoundLog,
@@ -35,8 +35,7 @@ export async function beginAnew(
   const { last } = snapshot;
   const { term, votedFor } = state.hardState;
   const base = chainBehind(snapshot, incarnation);
-  // The snapshot can be from a later term than any this node has stored. Then the node has not voted in that term
-  // either.
+  // If the snapshot's last term is above this node's stored term, adopt that term. The node cannot have voted in it.
   const hardState = last.term > term ? { term: last.term, votedFor: null } : { term, votedFor };
   const anew: StateRecord = {
     ...state,
@@ -51,8 +50,9 @@ export async function beginAnew(
 }
 
 /**
- * Sets the watermark to `writes` and `end`, unless it is there already. Everything that was read while opening the log
- * is durable and may be recorded, because LevelDB flushes its write-ahead log when it opens.
+ * Stores the log's write count and end in the watermark file, unless the file already has these values. The file must
+ * never be ahead of the durable log. Values read while opening the log are safe, because LevelDB flushes its
+ * write-ahead log when it opens.
  */
 export async function recordEnd(
   files: FileEngine,
@@ -71,7 +71,7 @@ export async function recordEnd(
   return next;
 }
 
-/** Writes one batch with the state record and the deletions. */
+/** Deletes the given keys and stores `state` (term, vote and log bounds), in one atomic batch. */
 export async function commit(
   engine: KeyValueEngine,
   deletes: EngineBatch['deletes'],

@@ -1,7 +1,6 @@
 /**
- * Reads the whole log once, a page at a time, and verifies each record after the base: its checksum, its key and its
- * link in the hash chain. Stops at the first record that does not continue the previous record. recovery.ts decides
- * whether the node may start.
+ * Reads the whole log once at startup, a page at a time. Verifies each record's checksum, its key and its link in the
+ * hash chain, and stops at the first record that fails. recovery.ts then decides whether the node may start.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
@@ -20,17 +19,20 @@ const PAGE_BYTES = 256 * 1024;
 /** Why the scan stopped. `detail` becomes part of a message for the operator. */
 export type ScanStop =
   | { readonly kind: 'end' }
-  /** There are records after a gap. */
+  /** Some entries are missing, but later records exist. */
   | { readonly kind: 'gap'; readonly detail: string }
   | { readonly kind: 'damaged'; readonly detail: string };
 
 export interface LogScan {
-  /** Where the scan began. */
+  /** Where the scan began: the last compacted entry. */
   readonly base: ChainPoint;
-  /** The chain point up to which the log is intact. */
+  /** The index, term and hash up to which the log is intact. */
   readonly end: ChainPoint;
   readonly stop: ScanStop;
-  /** The chain points at the indexes that the caller asked about, for those indexes at which a block ends. */
+  /**
+   * The term and hash of the log at each index that the caller listed in `ask`. Hashes exist only at the ends of
+   * blocks, so other indexes are left out.
+   */
   readonly points: ReadonlyMap<LogIndex, ChainPoint>;
   readonly terms: readonly TermRun[];
   readonly memberships: readonly MembershipAt[];
@@ -80,8 +82,9 @@ class Findings {
   }
 
   /**
-   * Verifies a state record. Each write stores one after its last block and deletes all records beyond it. So the write
-   * counts must increase in key order; a lower count means that a truncated record has reappeared.
+   * Verifies a state record (term, vote, log bounds and write count). Each write stores its state record as the last
+   * record in the database. So the write counts must increase in key order. A lower count means that a record which a
+   * truncation deleted has reappeared.
    */
   #takeState(record: EngineRecord): ScanStop | null {
     const found = stateOf(record);

@@ -1,6 +1,6 @@
 /**
- * The durable log. Each write from the Raft core becomes one atomic, synced batch, and only one batch is written at a
- * time. Requests that arrive meanwhile go into the next one (group commit).
+ * The durable log. Each write from the Raft core becomes one atomic, synced LevelDB batch. Only one batch is written at
+ * a time; the core collects the changes that arrive meanwhile into its next write (group commit).
  */
 import assert from 'node:assert/strict';
 import { callbackify } from 'node:util';
@@ -21,25 +21,25 @@ import type { DurableWatermark, Schedule } from './watermark.ts';
 
 /**
  * Size limit of a block of entries, in bytes. A block is read and checked as a whole. This size is small enough for one
- * append message, and large enough for the entries of a busy turn.
+ * append message, and large enough for the entries of one busy event-loop iteration.
  */
 export const BLOCK_BYTES_MAX = 256 * 1024;
-/** The size of the block cache for followers that lag behind: a handful of append messages. */
+/** Size of the cache of recently read entries, in bytes. It holds a few append messages for lagging followers. */
 export const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * The size limit of a small batch, in bytes. The watermark file, which records how many batches are durable, is updated
- * less often for small batches, to save syncs. The limit is not a number of entries, because one entry can hold the
- * requests of hundreds of clients.
+ * A batch of at most this many bytes counts as small. To save syncs, small batches cause fewer updates of the watermark
+ * file (which records how many batches are durable). The limit is in bytes rather than entries, because one entry can
+ * hold the requests of hundreds of clients.
  */
 const SMALL_BYTES_MAX = 1_024;
 /**
- * After this long without writes, the log writes a batch of its own to delete compacted blocks, because the space may
- * be needed.
+ * Compacted entries are normally deleted as part of later writes. If they are still waiting after this long, the log
+ * writes an extra batch to delete them, because the disk space may be needed.
  */
 const IDLE_MS = 1_000;
 /**
- * Pause between the batches that an idle log writes to delete compacted blocks. It is short because, with small writes,
- * a gigabyte of log is a million blocks.
+ * Pause between the extra batches that an idle log writes to delete compacted blocks. The pause is short because each
+ * batch deletes few blocks, and a gigabyte of small writes is a million blocks.
  */
 const OWN_EVERY_MS = 50;
 
@@ -51,13 +51,16 @@ export interface DurableLogOptions {
   readonly blockBytesMax: number;
   readonly cacheBytesMax: number;
   readonly schedule: Schedule;
-  /** Creates the watermark. The log passes its own `fail` as `onFailure`. */
+  /**
+   * Creates the writer of the watermark file, which records how far the log is durable. The writer must call
+   * `onFailure` if a write fails; the log then stops accepting writes.
+   */
   readonly watermark: (onFailure: (error: Error) => void) => DurableWatermark;
 }
 
 type Done = (error: Error | null) => void;
 
-/** What a truncation changes before anything is appended. */
+/** The changes that truncate the log: the keys to delete, a shortened block to rewrite, and the log's new end. */
 interface Cut {
   readonly end: ChainPoint;
   readonly deletes: readonly Uint8Array[];
@@ -73,19 +76,19 @@ export class DurableLog implements LogStore {
   readonly #watermark: DurableWatermark;
   readonly #blockBytesMax: number;
   readonly #schedule: Schedule;
-  /** The newest durable state record. All entries up to its `end` are durable too. */
+  /** The term, vote and log bounds of the newest durable batch. All entries up to its `end` are durable too. */
   #state: StateRecord;
   /** Incremented before and after each batch that deletes blocks, so it is odd while such a batch is in flight. */
   #shape = 0;
   #busy = false;
-  /** The log is writing a batch of its own, to delete compacted blocks. */
+  /** True while the log writes an extra batch that only deletes compacted blocks. */
   #isOwn = false;
-  /** Starts the caller's write that arrived while the log was writing its own compaction batch; null for none. */
+  /** Starts the write that is waiting for a compaction-only batch to finish; null if no write is waiting. */
   #afterOwn: (() => void) | null = null;
   #awaitsIdleness = false;
-  /** True if no caller has written since the log last wrote a compaction batch of its own. */
+  /** True if `write` has not been called since the last compaction-only batch began. */
   #isIdle = false;
-  /** The callback of the last call to `compact`. */
+  /** Called with the last removed index after each durable compaction step. Set by `compact`. */
   #gone: (base: LogIndex) => void = () => {};
   #failure: Error | null = null;
   #closed = false;
@@ -183,7 +186,7 @@ export class DurableLog implements LogStore {
   check(place: CheckPlace | null, done: (error: Error | null, checked: LogCheck) => void): void {
     const shape = this.#shape;
     const { base, end, writes } = this.#state;
-    // Before the first write there is no state record to check.
+    // A log that was never written to has no records to check.
     if (writes === 0) return queueMicrotask(() => done(null, { bytes: 0, next: null, damagedAt: null }));
     const after = place?.shape === shape ? place.after : base;
     callbackify(() => checkBlocks(this.#engine, after, end))((error: Error | null, checked) => {
@@ -197,8 +200,8 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * Waits for the write in progress and records the watermark. The engine stays open, because it belongs to the
-   * directory.
+   * Waits for the write in progress, then records the log's end in the watermark file. Leaves the database open,
+   * because the `DataDirectory` owns it.
    */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -239,7 +242,8 @@ export class DurableLog implements LogStore {
       { key: stateKey(state.end.index), value: encodeState(state) },
     ];
     const deletes = [...(compacted?.deletes ?? []), ...(cut?.deletes ?? [])];
-    // Tell the reader about removed entries before writing: a read may see the batch before its callback runs.
+    // Notify the reader of the deletions before writing, because a concurrent read may see their effect before the
+    // write's callback runs.
     this.#reader.letGo(state.base.index);
     if (cut !== null) this.#reader.truncating();
     const isSmall = cut === null && write.hardState === null && bytesOf(puts) <= SMALL_BYTES_MAX;
@@ -262,8 +266,9 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * The watermark must never cover entries that are about to be removed. So it is first lowered, durably, to the end of
-   * the last block that stays whole.
+   * Truncates the log at `from` and executes the write. First it durably lowers the watermark (the record of how far
+   * the log is durable) to the end of the last unaffected block. Otherwise the truncated entries would look like lost
+   * data after a crash.
    */
   #truncateAndCommit(from: LogIndex, write: Write, done: Done): void {
     callbackify(() => this.#planCut(from))((error: Error | null, plan) => {
@@ -277,8 +282,8 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * Plans a truncation from index `from`. If `from` is inside a block, that block is rewritten with the entries before
-   * it.
+   * Computes the changes that remove all entries from index `from` on. If `from` is in the middle of a block, that
+   * block is rewritten with only its earlier entries.
    */
   async #planCut(from: LogIndex): Promise<{ readonly cut: Cut; readonly whole: ChainPoint }> {
     const block = await this.#reader.blockAt(from);
@@ -311,7 +316,10 @@ function bytesOf(records: readonly EngineRecord[]): number {
   return records.reduce((sum, { value }) => sum + value.length, 0);
 }
 
-/** Asserts that the write leaves no gap and no entry of a future term. The next start would refuse such a log. */
+/**
+ * Asserts that the write leaves no gap in the log, and appends no entry with a term above the stored current term. The
+ * next start would refuse such a log.
+ */
 function assertContinues({ truncateFrom, append, hardState }: Write, state: StateRecord): void {
   const end = Math.min(state.end.index, (truncateFrom ?? Infinity) - 1);
   assert.equal(append[0]?.index ?? end + 1, end + 1, 'an append continues the log');

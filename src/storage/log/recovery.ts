@@ -2,16 +2,19 @@
  * Decides whether an opened log contains everything that was acknowledged. The first rule in `RULES` that matches gives
  * the reason to refuse the log.
  *
- * Two records say what the log must contain. The watermark is outside LevelDB and a few batches behind. The state
- * record is inside LevelDB and exact, since every batch contains one. Neither is ever ahead of what was durable. So if
- * either record shows more than the log has, data was lost. The node must then not start with this log, because it
- * could vote twice or contradict an acknowledgement.
+ * Two records say how many batches were written and where the log ended:
  *
- * The node also does not start if there is damage after the end that the state record names. That is no torn write,
- * because a batch is stored as a whole or not at all. It means that a later batch was lost, perhaps with a vote.
+ * - The state record is part of every LevelDB batch, so it is exact.
+ * - The watermark is a separate file that lags a few batches behind. It reveals batches that LevelDB lost entirely.
  *
- * Entries below the base cannot be checked any more. If the watermark's end is below the base, only its write count is
- * compared. That happens when a batch after the watermark compacted the log, or when the log was reset to a snapshot.
+ * Neither record is ever ahead of the durable log. So if either record shows more than the log has, data was lost. The
+ * node must not start with such a log, because it could vote twice or contradict an acknowledgement.
+ *
+ * The node also refuses a log with damage beyond the end that the state record names. Batches are atomic, so such
+ * damage cannot be a torn write. It means that a later batch was lost, perhaps with a vote.
+ *
+ * If the watermark points to an entry that was compacted since, only its batch count is compared. The same applies
+ * after the log was reset to a snapshot.
  */
 import type { QuorateError } from '../../wire/errors.ts';
 import { type ChainPoint, samePoint } from '../contract/chain.ts';
@@ -21,16 +24,16 @@ import type { DecodedState, StateRecord } from './state-record.ts';
 import type { ReadSlots, Watermark } from './watermark-slots.ts';
 
 export interface Evidence {
-  /** null if the watermark file is missing. */
+  /** The parsed watermark file, which records how far the log was durable; null if the file is missing. */
   readonly slots: ReadSlots | null;
   readonly state: DecodedState;
   readonly scan: LogScan;
-  /** The chain point before the first entry, derived from this directory's incarnation (`chainStart`). */
+  /** The start of this directory's hash chain (`chainStart`). A log from another directory has a different start. */
   readonly start: ChainPoint;
 }
 
 interface Facts extends Evidence {
-  /** null if the watermark file is missing or unreadable. */
+  /** How far the log was durable according to the watermark file; null if the file is missing or unreadable. */
   readonly watermark: Watermark | null;
   readonly record: StateRecord | null;
   readonly vouched: number;
@@ -54,12 +57,14 @@ const RULES: readonly Rule[] = [
     refusal: () => corrupt('the record of term and vote fails its checks'),
   },
   {
-    // Blocks without a state record mean data loss: every batch with blocks ends with a state record.
+    // The log has entries but does not end with a state record (term, vote and log bounds). Every batch ends with such
+    // a record, so data was lost.
     holds: ({ state, scan }) => state.kind === 'absent' && (scan.end.index > 0 || scan.stop.kind !== 'end'),
     refusal: () => recovering('the record of term and vote is missing'),
   },
   {
-    // The watermark has counted more batches than the database has: LevelDB lost whole batches, perhaps with a vote.
+    // The watermark file has counted more durable batches than the database has. So LevelDB has lost whole batches,
+    // perhaps with a vote.
     holds: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),
     refusal: ({ watermark, record }) =>
       recovering(`the log's database is at write ${record?.writes ?? 0} of at least ${watermark?.writes}`),

@@ -1,14 +1,15 @@
 /**
- * The part of each batch that is not an entry: term and vote, and where the log begins and ends. LevelDB can lose a
- * batch without an error (docs/storage.md). `writes` and `end` reveal this at the next start.
+ * Encodes the state record, which every batch stores after its entries: the term, the vote, and the bounds of the log.
+ * LevelDB can lose a batch without an error (docs/storage.md). At the next start, `writes` (the number of batches) and
+ * `end` reveal such a loss.
  *
  *   offset 0   CRC-32, version   5 bytes
  *          5   writes            8 bytes
  *         13   term              8 bytes
  *         21   commit hint       8 bytes
- *         29   base              32 bytes, a chain point
- *         61   end               32 bytes, a chain point
- *         93   origin            16 bytes, a hash
+ *         29   base              32 bytes: index, term and hash of the last compacted entry
+ *         61   end               32 bytes: index, term and hash of the last entry
+ *         93   origin            16 bytes: a hash that identifies the data directory
  *        109   voted for         the rest, UTF-8; empty if there was no vote
  */
 import type { HardState, LogIndex } from '../../raft/contract/types.ts';
@@ -25,8 +26,8 @@ import {
 import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
 
 /**
- * Format version of state records. It equals the version of blocks, so that a block found under the key of a state
- * record is reported as damage, not as an unsupported version.
+ * Format version of state records. It deliberately equals the version of entry blocks. If a block is ever found under a
+ * state record's key, it is then reported as damage instead of as an unsupported version.
  */
 export const STATE_VERSION = BLOCK_VERSION;
 
@@ -45,8 +46,8 @@ export interface StateRecord {
   /** The end of the log when this record was written. */
   readonly end: ChainPoint;
   /**
-   * The hash of `chainStart`, which identifies the directory. It is stored here because the hash chain of a compacted
-   * log no longer reaches back to its start.
+   * The first hash of the log's hash chain, which identifies the data directory. It is stored separately, because
+   * compaction removes the start of the chain.
    */
   readonly origin: Uint8Array;
 }

@@ -1,11 +1,12 @@
 /**
- * The format of the watermark file: two slots of 4 KiB, written in turn, so that a torn write leaves the other one
- * intact. The file is outside LevelDB, because its purpose is to detect losses in LevelDB.
+ * The format of the watermark file, which records how far the log is durable. The file is outside LevelDB, so that it
+ * can reveal writes that LevelDB has lost. Updates alternate between two slots of 4 KiB, so that a torn write leaves
+ * the other slot intact. Each slot contains:
  *
  *   offset 0   CRC-32, version   5 bytes
  *          5   sequence          8 bytes; even in slot 0, odd in slot 1
- *         13   writes            8 bytes
- *         21   end               32 bytes, a chain point
+ *         13   writes            8 bytes: the number of durable batches
+ *         21   end               32 bytes: index, term and hash of the last durable entry
  *         53   zeros to 4096
  */
 import { getUint53, setUint53 } from '../../wire/bytes/uint53.ts';
@@ -19,18 +20,18 @@ export const SLOT_BYTES = 4_096;
 const END_AT = SEAL_BYTES + 16;
 
 export interface Watermark {
-  /** Number of this watermark update, from 0. Of the two slots, the one with the higher number is newer. */
+  /** Counts the updates of the file, from 0. Of the file's two slots, the slot with the higher number is newer. */
   readonly sequence: number;
-  /** The number of batches that were durable when this watermark was recorded. */
+  /** The number of log batches that were durable when this record was written. */
   readonly writes: number;
   readonly end: ChainPoint;
 }
 
 export interface ReadSlots {
-  /** null if both slots are unreadable. */
+  /** The content of the newer of the file's two slots, ignoring a damaged slot; null if both are damaged. */
   readonly newest: Watermark | null;
   readonly unreadable: number;
-  /** The version of an intact slot that this program does not know, or null. */
+  /** The format version of a slot that is intact but has an unknown format; null if there is no such slot. */
   readonly unsupported: number | null;
 }
 
@@ -48,12 +49,12 @@ export function encodeSlot(watermark: Watermark): Uint8Array {
   return slot;
 }
 
-/** Returns the initial content of the watermark file, for a directory whose log is still empty. */
+/** Returns the initial content of the watermark file (the count of durable writes), for an empty log. */
 export function freshSlots(start: ChainPoint): Uint8Array {
   return bothSlots({ writes: 0, end: start });
 }
 
-/** Returns the content of a watermark file that has this watermark in both slots. */
+/** Returns the content of a watermark file that stores the given write count and log end in both of its slots. */
 export function bothSlots(watermark: Pick<Watermark, 'writes' | 'end'>): Uint8Array {
   return Buffer.concat([0, 1].map((sequence) => encodeSlot({ sequence, ...watermark })));
 }

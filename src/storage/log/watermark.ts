@@ -1,15 +1,16 @@
 /**
- * Keeps the watermark file a little behind the log, and never ahead of it. The watermark is updated after every second
- * large batch, before the next batch begins. The last batch is recorded after a short idle time (`REST_MS`).
+ * Updates the watermark file, which records how many batches of the log are durable. At startup the file reveals
+ * batches that LevelDB has lost. The file lags a little behind the log, and is never ahead of it. It is updated after
+ * every second large batch, before the next batch begins, and also after a short idle time (`REST_MS`).
  *
- *   batch       ── N ──┐ ── N+1 ──┐        ── N+2 ──┐ ── N+3 ──┐          ── N+4 ──┐  rest
+ *   batch       ── N ──┐ ── N+1 ──┐        ── N+2 ──┐ ── N+3 ──┐          ── N+4 ──┐  idle
  *   watermark                     └─ N+1 ─┐                    └─ N+3 ─┐            ······─ N+4 ─
  *
  * For small batches, such as those of a client that sends one request after another, the watermark is updated after
  * every eighth batch. Each update costs a sync; in return it limits how much data could be lost unnoticed.
  *
- * No acknowledgement waits for the watermark. A new batch does wait if too many earlier batches are unrecorded. Before
- * a truncation the watermark is lowered; otherwise a crash in between would look like data loss.
+ * Acknowledgements never wait for the watermark, but a new batch waits if too many earlier batches are unrecorded. The
+ * watermark is lowered before a truncation. Otherwise the truncated entries would look like lost data after a crash.
  */
 import assert from 'node:assert/strict';
 import type { ChainPoint } from '../contract/chain.ts';
@@ -17,24 +18,25 @@ import type { FileEngine } from '../contract/interfaces.ts';
 import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './watermark-slots.ts';
 
 /**
- * Idle time, in milliseconds, after which the watermark is updated to cover the last batches. If a batch is written
- * meanwhile, the wait starts again.
+ * Once the log has been idle for this many milliseconds, the watermark file is updated with the latest count of durable
+ * batches.
  */
 export const REST_MS = 10;
 
 /**
- * Limit for the weight of the batches that the watermark does not cover yet; at the limit the next batch must wait. So
- * after a crash at most two large batches are above the watermark, or eight batches of which one is large.
+ * Limits how far the watermark file (the count of durable batches) may lag behind the log. Each unrecorded small batch
+ * counts as 1, and each large batch as `LARGE_BATCH`. At this total, the next batch waits until the file is updated. So
+ * the file lags by at most two large batches, or by seven small batches and one more of any size.
  */
 const UNRECORDED_MAX = 8;
 const LARGE_BATCH = UNRECORDED_MAX - 1;
 
-/** A batch that is durable. */
+/** Describes a log batch that has become durable, for recording in the watermark file. */
 export interface Recordable {
   /** The number of batches written since the directory was created, including this batch. */
   readonly writes: number;
   readonly end: ChainPoint;
-  /** The batch has a few requests at most, no new term or vote, and no truncation. */
+  /** True if the batch has few bytes, no new term or vote, and no truncation. Such batches are recorded less often. */
   readonly isSmall: boolean;
 }
 
@@ -44,9 +46,12 @@ export type Schedule = (delayMs: number, fn: () => void) => void;
 export interface WatermarkOptions {
   readonly files: FileEngine;
   readonly schedule: Schedule;
-  /** The current content of the file. */
+  /** The write count and log end that the watermark file currently stores. */
   readonly written: Watermark;
-  /** Called when a watermark write fails, before any waiting callback runs. That is as fatal as a failed batch. */
+  /**
+   * Called when writing the watermark file fails, before any waiting callback runs. The log must treat this failure
+   * like a failed write of its own.
+   */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -54,14 +59,12 @@ export class DurableWatermark {
   readonly #files: FileEngine;
   readonly #schedule: Schedule;
   readonly #onFailure: (error: Error) => void;
-  /** The newest slot on disk. */
+  /** The write count and log end that were last synced to the watermark file. */
   #written: Watermark;
   #writing: Watermark | null = null;
   /** The log's durable write count and end, which the next watermark update will record. */
   #durable: Pick<Watermark, 'writes' | 'end'>;
-  /**
-   * Weight of the batches that the watermark does not cover yet: 1 for a small batch, `LARGE_BATCH` for a large one.
-   */
+  /** How far the file lags behind the log. Each unrecorded batch adds 1 if it is small, and `LARGE_BATCH` otherwise. */
   #unrecorded = 0;
   #afterWriting: (() => void) | null = null;
   #restScheduled = false;
@@ -75,11 +78,14 @@ export class DurableWatermark {
     this.#durable = options.written;
   }
 
-  /** Calls `start` when the next batch may be written: at once, unless the watermark must first catch up. */
+  /**
+   * Calls `start` when the next batch may be written. That is at once, unless too many earlier batches are not yet
+   * recorded in the watermark file.
+   */
   admit(start: () => void): void {
     if (this.#unrecorded < UNRECORDED_MAX) return start();
     this.#whenIdle(() => {
-      // Check again: the watermark update that just ended may have begun before most of the batches were durable.
+      // Check the limit again. The file update that just finished may have begun too early to cover the recent batches.
       if (this.#unrecorded < UNRECORDED_MAX || this.#stopped) start();
       else this.#sync(start);
     });
@@ -93,13 +99,16 @@ export class DurableWatermark {
     else this.#rest();
   }
 
-  /** Lowers the watermark to `end` before a truncation. Calls `done` when the lower watermark is durable. */
+  /**
+   * Lowers the log end recorded in the watermark file to `end`, and calls `done` when that is durable. Call this before
+   * a truncation, so that the truncated entries do not look like lost data after a crash.
+   */
   lower(end: ChainPoint, done: () => void): void {
     this.#durable = { writes: this.#durable.writes, end };
     this.#whenIdle(() => this.#sync(done));
   }
 
-  /** Updates the watermark to cover every durable batch. Call it only while no batch is being written. */
+  /** Records all durable batches in the watermark file, then calls `done`. No batch may be in flight. */
   flush(done: () => void): void {
     this.#whenIdle(() => {
       if (this.#unrecorded > 0) this.#sync(done);
@@ -107,7 +116,7 @@ export class DurableWatermark {
     });
   }
 
-  /** Stops watermark updates from timers and new batches, including timers that are already running. */
+  /** Stops automatic updates of the watermark file. Timers that are already scheduled then do nothing. */
   stop(): void {
     this.#stopped = true;
   }

@@ -9,18 +9,18 @@ export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 export type SnapshotFacts = Omit<SnapshotManifest, 'id' | 'bytes' | 'chunks'>;
 
 export interface SnapshotStore {
-  /**
-   * `SNAPSHOT_CHUNK_BYTES`, unless the directory was opened with another size. It must be the same on all nodes of a
-   * cluster.
-   */
+  /** The size of a snapshot chunk, in bytes; `SNAPSHOT_CHUNK_BYTES` by default. It must be the same on all nodes. */
   readonly chunkBytes: number;
-  /** The usable snapshots, newest first: their manifest is valid, and they do not end before the log's base. */
+  /**
+   * The usable snapshots, newest first. A snapshot is usable if its manifest is valid and it covers all entries that
+   * were compacted from the log.
+   */
   readonly manifests: readonly SnapshotManifest[];
   /** The ids of snapshots that have data but no manifest yet. */
   readonly unfinished: readonly string[];
-  /** A snapshot was found damaged, and no new one has been finished since. */
+  /** True if a snapshot was found to be damaged, and no new snapshot has been finished since. */
   readonly hasLost: boolean;
-  /** Begins a snapshot of this node's own state. Only one is written at a time, so an unfinished one is abandoned. */
+  /** Begins a snapshot of this node's own state. Abandons the previous such snapshot if it is still unfinished. */
   begin(id: string): SnapshotWriter;
   /**
    * Reads a chunk and verifies its CRC. Rejects with CORRUPT on a mismatch. Returns null if there is no such chunk, or
@@ -28,16 +28,19 @@ export interface SnapshotStore {
    */
   read(id: string, chunk: number): Promise<Uint8Array | null>;
   /**
-   * Begins to receive a snapshot from another node. Only one is received at a time, so an unfinished one is abandoned.
-   * Chunks that an earlier attempt wrote can be reused with `recall`, even after a restart. Rejects with CORRUPT if the
-   * manifest is invalid.
+   * Begins to receive a snapshot from another node, and abandons any unfinished earlier transfer. Chunks that an
+   * earlier attempt wrote can be reused with `IncomingSnapshot.recall`, even after a restart. Rejects with CORRUPT if
+   * the manifest is invalid.
    */
   receive(manifest: SnapshotManifest): Promise<IncomingSnapshot>;
-  /** Whether the snapshot's manifest file is intact on disk. Also true if the snapshot is no longer in `manifests`. */
+  /**
+   * Checks the snapshot's manifest file on disk. Returns false only if the file is missing or damaged while the
+   * snapshot is still in `manifests`.
+   */
   isListed(manifest: SnapshotManifest): Promise<boolean>;
-  /** Whether all chunks are sound. This reads the whole snapshot. */
+  /** Reads the whole snapshot and returns whether its manifest and all its chunks are intact. */
   isWhole(manifest: SnapshotManifest): Promise<boolean>;
-  /** Removes a damaged snapshot from `manifests`. Its files stay until `keepOnly`. */
+  /** Removes a damaged snapshot from `manifests`. Its files stay on disk until `keepOnly` deletes them. */
   forget(manifest: SnapshotManifest): void;
   /** Deletes all snapshots except those in `ids`, and the files of unfinished snapshots that are not being written. */
   keepOnly(ids: ReadonlySet<string>): Promise<void>;
@@ -49,9 +52,9 @@ export interface SnapshotStore {
 
 export interface SnapshotWriter {
   /**
-   * Writes one chunk at a time. Each has `chunkBytes` bytes; the last may have fewer, but is not empty. The chunk is
-   * durable when `done` is called, and must not be changed before that. After an error the write can be repeated or the
-   * snapshot discarded. NO_SPACE means that the disk is full, and harms nothing else.
+   * Appends one chunk. Calls must not overlap. Every chunk must have `chunkBytes` bytes, except that the last chunk may
+   * be shorter (but not empty). The caller must not modify `chunk` until `done` reports that it is durable. After an
+   * error, including NO_SPACE for a full disk, the caller may repeat the write or discard the snapshot.
    */
   write(chunk: Uint8Array, done: (error: Error | null) => void): void;
   /** Writes the manifest durably, which completes the snapshot and adds it to `manifests`. */
@@ -60,7 +63,7 @@ export interface SnapshotWriter {
 
 export interface IncomingSnapshot {
   readonly manifest: SnapshotManifest;
-  /** The first chunk that is still missing; `chunks.length` if there is none. */
+  /** The number of the first missing chunk; `manifest.chunks.length` once all chunks are stored. */
   readonly next: number;
   /**
    * Returns the chunk at position `next` if an earlier attempt left it on disk undamaged, and advances `next`. Returns

@@ -1,4 +1,6 @@
-/** Encodes and checks manifests, which are sealed JSON like the identity, and names the two files of a snapshot. */
+/**
+ * Encodes and validates snapshot manifests, which are JSON with a checksum. Also defines the names of snapshot files.
+ */
 import { crc32 } from 'node:zlib';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex, Position } from '../../raft/contract/types.ts';
@@ -10,7 +12,9 @@ import type { SnapshotManifest } from './interfaces.ts';
 const SNAPSHOT_VERSION = 1;
 export const SNAPSHOT_FOLDER = 'snapshots';
 const ID = /^(\d{1,16})-[0-9a-f]{8}$/u;
-/** Matches both files of a snapshot, and the temporary files that a crash may have left. */
+/**
+ * Matches a snapshot's data file and manifest file, and their temporary `.new` files, which a crash may leave behind.
+ */
 const FILE = /^snapshots\/(\d{1,16}-[0-9a-f]{8})(?:\.manifest)?(?:\.new)?$/u;
 
 export function dataFile(id: string): string {
@@ -32,14 +36,14 @@ export function isSnapshotId(id: string): boolean {
 }
 
 /**
- * Whether two snapshots contain the same state. Nodes make their snapshots at the same entries, but under different
- * ids.
+ * Whether two snapshots end at the same log entry, and so contain the same state. Comparing the whole ids would not
+ * work, because each node gives its snapshots its own ids.
  */
 export function isOfSameEntry(id: string, other: string): boolean {
   return lastIndexIn(id) === lastIndexIn(other);
 }
 
-/** Returns the index of a snapshot's last entry, with which its id begins. */
+/** Returns the index of a snapshot's last entry, which is the first part of the snapshot's id. */
 export function lastIndexIn(id: string): LogIndex {
   return Number.parseInt(id, 10);
 }
@@ -48,7 +52,7 @@ export function encodeManifest(manifest: SnapshotManifest): Uint8Array {
   return sealJson(manifest, SNAPSHOT_VERSION);
 }
 
-/** Returns null if the manifest is damaged. Throws FORMAT_UNSUPPORTED. */
+/** Decodes a manifest; null if it is damaged. Throws FORMAT_UNSUPPORTED for an unknown format version. */
 export function decodeManifest(record: Uint8Array, chunkBytes: number): SnapshotManifest | null {
   const state = sealState(record, SNAPSHOT_VERSION);
   if (state.kind === 'unsupported') throw unsupported('a snapshot', state.version, SNAPSHOT_VERSION);

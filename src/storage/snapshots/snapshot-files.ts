@@ -1,5 +1,6 @@
 /**
- * The snapshots of one data directory. Each step is durable before the next one begins:
+ * Stores the snapshots of one data directory. A snapshot has a data file and a manifest file, and is valid only while
+ * its manifest exists. Each step is durable before the next step begins:
  *
  *   create   the data, chunk by chunk, then the manifest
  *   delete   the manifest, then the data
@@ -28,9 +29,9 @@ import { TrackedFiles } from './tracked-files.ts';
 
 export interface SnapshotFilesOptions {
   readonly place: Pick<Place, 'files' | 'list'>;
-  /** There were snapshots when the directory was examined, before its lock was taken. */
+  /** Whether the directory had snapshots when it was first listed, which happens before its lock is taken. */
   readonly hadSome: boolean;
-  /** Returns null until the node knows its cluster. */
+  /** Returns the id of this node's cluster; null if the node has not joined a cluster yet. */
   readonly clusterId: () => string | null;
   readonly chunkBytes: number;
   /** Called with a message about a snapshot that exists but cannot be used. */
@@ -76,8 +77,8 @@ export class SnapshotFiles implements SnapshotStore {
 
   /**
    * Loads the existing snapshots, on the first call only. Skips the disk if the directory had no snapshots when it was
-   * listed, unless the log needs a snapshot (`isNeeded`): the previous process may have made one between that listing
-   * and releasing its lock.
+   * first listed. `isNeeded` forces a new listing, and is set for a compacted log, which must have a snapshot. The
+   * first listing can be outdated, because it was made before the directory was locked.
    */
   async load(isNeeded: boolean): Promise<void> {
     if (this.#isLoaded) return;
@@ -99,7 +100,9 @@ export class SnapshotFiles implements SnapshotStore {
     this.#manifests = this.#manifests.filter((each) => each !== manifest);
   }
 
-  /** Removes from `manifests` the snapshots that end before the log's base. Their files stay. */
+  /**
+   * Removes from `manifests` the snapshots that end before `base`, the log's last compacted index. Keeps their files.
+   */
   forgetBelow(base: LogIndex): void {
     this.#manifests = this.#manifests.filter(({ last }) => last.index >= base);
   }
@@ -184,7 +187,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Deletes the files of the snapshots for which `goes` is true, checked just before each file. Calls are serialized.
+   * Deletes the files of the snapshots whose id satisfies `goes`. The predicate is evaluated again just before each
+   * file is deleted. Calls are serialized.
    */
   async #delete(goes: (id: string) => boolean): Promise<void> {
     const deleting = this.#deleting.then(() => this.#deleteNow(goes));
@@ -194,7 +198,8 @@ export class SnapshotFiles implements SnapshotStore {
 
   async #deleteNow(goes: (id: string) => boolean): Promise<void> {
     const names = (await this.#options.place.list()) ?? [];
-    // In reverse order `x.manifest` comes before `x`, so no manifest is left without its data.
+    // Delete in reverse name order, so that `x.manifest` is deleted before its data file `x`. A crash then never leaves
+    // a manifest without data.
     for (const name of names.toSorted().toReversed()) {
       const id = snapshotOf(name);
       if (id === null || !goes(id)) continue;
@@ -210,8 +215,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Whether the snapshot is being written, or was finished after `keepOnly` was called and so could not be among its
-   * ids.
+   * Whether the snapshot must not be deleted, because it is being written or is in `manifests`. The second case
+   * protects a snapshot that was finished while a deletion was already waiting.
    */
   #isInUse(id: string): boolean {
     return (
