@@ -37,9 +37,15 @@ import { answerTxn, TXN_PAGE } from './operations/txn.ts';
 import { allOf, type Steps } from './entry/unfinished-entry.ts';
 import type { ValueStatus } from './rows/value-blocks.ts';
 
-/** The default for `term` in `apply`. No real entry has term 0, so expiry operations then do nothing. */
+/**
+ * The default for the `term` argument of `apply`. No leader has term 0, so with this default `leaseExpire` and
+ * `sessionExpire` do nothing.
+ */
 const NO_TERM = 0;
-/** How many values `cleanUp` examines for packing per event that it may free, so that both jobs take equally long. */
+/**
+ * `cleanUp` has two jobs: it frees history events, and it looks for values to move out of sparse blocks. It examines
+ * this many values for each event that it may free, so that both jobs take about equally long.
+ */
 const LOOKS_PER_EVENT = 10;
 
 /**

@@ -1,9 +1,9 @@
 /**
- * Builds a state from the rows of a snapshot (state-row.ts). History is replayed by the same code that made it, so
- * versions, deleted keys and digests come out the same.
+ * Builds a state machine from the rows of a snapshot (state-row.ts). The snapshot's history is replayed through the
+ * normal write code, so versions, deleted keys and digests match the original state.
  *
- * Snapshots do not contain `RevisionTimes`. So a leader that started from a snapshot does not know how old its history
- * is, and may keep it for up to one retention period too long.
+ * A snapshot does not record when each revision was created (`RevisionTimes`). So a leader that started from a snapshot
+ * does not know the age of its history, and may keep that history for up to one extra retention period.
  */
 import { invariant, unreachable } from './contract/assert.ts';
 import { ALL_IN_MEMORY, type StateMemory } from './rows/cold-blocks.ts';
@@ -22,7 +22,10 @@ export class StateRestorer {
   #scalars: ScalarsRow | null = null;
   /** The revision of the last replayed change. */
   #revision: Revision = EMPTY_STORE;
-  /** Leases that replayed records refer to but that have ended since. They are recreated until `finish` is called. */
+  /**
+   * Leases that no longer exist, but that old records in the snapshot refer to. They are recreated temporarily so that
+   * history can be replayed, and `finish` removes them again.
+   */
   readonly #endedLeases = new Set<bigint>();
 
   /** `sessionLimits` must be the limits of the state machine from which the snapshot was taken. */
@@ -101,8 +104,8 @@ export class StateRestorer {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;
     invariant(scalars !== null, 'a state has scalars');
-    // The replayed changes must end at the snapshot's revision, unless the snapshot has no history at all. That is
-    // valid if the floor is at or above the current revision, as in a cluster that was restored from a backup.
+    // The last replayed change must have the snapshot's revision. The exception is a snapshot whose history is fully
+    // compacted, so that there was nothing to replay, as in a cluster that was restored from a backup.
     const isWithoutPast = this.#revision === EMPTY_STORE && scalars.floor >= scalars.revision;
     invariant(isWithoutPast || scalars.revision === this.#revision, 'history goes on to the present');
     for (const id of this.#endedLeases) leases.remove(id);

@@ -24,19 +24,20 @@ import type { Steps } from './entry/unfinished-entry.ts';
 import type { ValueStatus } from './rows/value-blocks.ts';
 
 /**
- * The replicated state machine: entries in, replies out. It has no clock but cluster time, no randomness and no I/O. So
- * equal entries give equal replies and digests on every node.
+ * The replicated state machine: it applies log entries and returns replies. It is deterministic: it uses no randomness
+ * and no I/O, and its only clock is the timestamps in the entries (cluster time). So the same entries produce the same
+ * replies and digests on every node.
  */
 export interface StateMachine {
   /** The index of the last applied entry; 0 before the first. */
   readonly appliedIndex: number;
   readonly revision: Revision;
-  /** Cluster time in milliseconds: the highest stamp of an applied entry. */
+  /** The replicated clock, in milliseconds: the highest timestamp that a leader wrote into any applied log entry. */
   readonly clusterTimeMs: number;
   readonly keyCount: number;
   readonly leaseCount: number;
   readonly sessionCount: number;
-  /** How full the tables of sessions, leases and fences are. Takes time proportional to the number of callers. */
+  /** How full the tables of sessions, leases and fences are. Reading it is O(n) in the number of client identities. */
   readonly tableUses: TableUses;
 
   /**
@@ -46,11 +47,11 @@ export interface StateMachine {
   apply(index: number, clusterTimeMs: number, requests: readonly Request[], term?: number): Reply[];
 
   /**
-   * Like `apply`, but only starts an entry that takes long. The remaining replies are pushed to the returned array as
-   * `advance` continues the entry.
+   * Like `apply`, but may return before a long entry is fully executed. Call `advance` to continue the entry; it pushes
+   * the remaining replies to the returned array.
    *
-   * `isAwaited` is called when a request begins and tells whether a client waits for its reply. If not, the values in
-   * the reply may be blanks of the right length.
+   * `isAwaited` is called at the start of each request, and returns whether a client of this node waits for the reply.
+   * If no client waits, the values in the reply may be replaced by zeros of the same length.
    */
   begin(
     index: number,
@@ -61,37 +62,43 @@ export interface StateMachine {
   ): Reply[];
 
   /**
-   * Whether the last entry is only partly executed, so that `advance` must continue it. Calls that read the tables
-   * finish the entry first, however long that takes. Replies that were already returned are final. `revision` and the
-   * counts show intermediate values: a transaction may still fail and give its revision back.
+   * Whether the last log entry is only partly executed, so that `advance` must continue it. In that state:
+   *
+   * - Methods that read the tables finish the entry first, however long that takes.
+   * - Replies that were already returned are final.
+   * - `revision` and the counts are provisional, because a transaction may still fail and be rolled back.
    */
   readonly isUnfinished: boolean;
 
-  /** Executes at most `stepsMax` steps of the last entry, some 2 µs each. Returns their number. */
+  /** Continues a partly executed entry for at most `stepsMax` steps of about 2 µs. Returns the number of steps run. */
   advance(stepsMax: number): number;
 
   /**
-   * Estimates how many keys the operation would delete, compare or scan now; 0 if it involves no range and no lease.
-   * For a transaction, counts the larger branch. Does not finish a partly executed entry first.
+   * Estimates how many keys the operation would delete, compare or scan if it ran now. Only ranges and revoked leases
+   * count, so an operation on single keys gives 0. For a transaction, the larger branch counts. Unlike most reads, this
+   * does not first finish a partly executed entry.
    */
   keysOf(operation: Operation): number;
 
   /**
-   * Returns the caller that a lease was granted to, or null if there is no such lease. Does not finish a partly
-   * executed entry first.
+   * Returns the identity of the client that a lease was granted to, or null if there is no such lease. Unlike most
+   * reads, this does not first finish a partly executed entry.
    */
   leaseOwner(id: bigint): Caller | null;
 
   /**
-   * Returns leases whose deadline has passed. The leader proposes `leaseExpire` for them and asks again when that is
-   * applied. `max` limits the number of leases plus their keys, so that the expiry entry is quick, but at least one due
-   * lease is returned. `clusterTimeMs` may be ahead of the applied cluster time.
+   * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied entry's
+   * timestamp. The leader proposes a `leaseExpire` for them, and calls this again once that operation is applied.
+   *
+   * `max` limits the number of leases plus the number of their keys, so that the expiry is quick to apply. The first
+   * due lease is always returned, even if it exceeds `max`.
    */
   leasesDue(clusterTimeMs: number, max: number): bigint[];
 
   /**
-   * Returns at most `max` sessions whose deadline has passed. The leader proposes `sessionExpire` for them and asks
-   * again when that is applied. `clusterTimeMs` may be ahead of what is applied.
+   * Returns at most `max` sessions whose deadline has passed at `clusterTimeMs`, which may be later than the last
+   * applied entry's timestamp. The leader proposes a `sessionExpire` for them, and calls this again once that operation
+   * is applied.
    */
   sessionsDue(clusterTimeMs: number, max: number): bigint[];
 
@@ -103,35 +110,38 @@ export interface StateMachine {
   query(query: AnyQuery, limits: PageLimits): AnyQueryResult;
 
   /**
-   * Like `query`, but transactions and reads of the past are answered in steps of some 2 µs. Nothing may be applied
-   * between the first step and the last.
+   * Like `query`, but for a transaction or a read of a past revision it returns a generator, which works in steps of
+   * about 2 µs. No log entry may be applied until the generator has finished.
    */
   ask(query: Query, limits: PageLimits): Steps<QueryResult>;
   ask(query: AnyQuery, limits: PageLimits): Steps<AnyQueryResult>;
 
-  /** The facts about history from which the leader decides what to compact (`compactionDue`). */
+  /** A summary of the stored history. The leader passes it to `compactionDue` to decide what to compact. */
   readonly history: HistoryInfo;
 
-  /** Changes for watches. */
+  /** The ordered log of key changes from which watches are served. */
   readonly changes: ChangeLog;
 
   /**
-   * Frees at most `eventsMax` compacted history events, at about 0.1 µs each, and returns their number. Also spends
-   * about as long moving values out of mostly empty blocks. Call it when the node is idle; no reply or digest depends
-   * on it. Changes from position `before` on are kept, because the caller still needs them.
+   * Frees at most `eventsMax` compacted history events, at about 0.1 µs each, and returns how many were freed. Events
+   * at position `before` or later are kept. The call also spends about the same time moving values out of mostly empty
+   * blocks. Call it when the node is idle; no reply or digest depends on it.
    */
   cleanUp(eventsMax: number, before?: ChangePlace): number;
 
-  /** How many bytes of values are in memory and on disk, and how often each was read. Differs between nodes. */
+  /** Statistics of value storage on this node: the bytes in memory and on disk, and the number of reads from each. */
   readonly values: ValueStatus;
 
   /**
-   * Returns the hash of the replicated state as 32 lower-case hex digits. Two nodes have equal digests exactly if their
-   * states are equal, except for hash collisions.
+   * Returns the hash of the replicated state as 32 lower-case hex digits. Barring hash collisions, two nodes have equal
+   * digests if and only if their states are equal.
    */
   digest(): string;
 
-  /** Captures the present state for a snapshot. Only one capture at a time, and not within an entry. */
+  /**
+   * Returns a point-in-time view of the state, for writing a snapshot. Finishes a partly executed entry first. Only one
+   * view may be open at a time.
+   */
   capture(): StateCapture;
 
   /**

@@ -1,4 +1,4 @@
-/** An invariant of the state machine is broken. It is never caught: a node that contradicts itself must stop. */
+/** Thrown when an invariant of the state machine is violated. Never catch it: a node in that state must stop. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }

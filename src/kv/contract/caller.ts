@@ -1,21 +1,21 @@
 /**
- * The identity of the client that sent a request. The string is the same on every node and is compared exactly. The
- * prefix keeps a token named n1 apart from the certificate of node n1.
+ * The identity of the client that sent a request. Quotas and ownership are tracked per identity. The string is the same
+ * on every node and is compared exactly. Its prefix distinguishes a token named n1 from a certificate named n1.
  *
- *   cert:app            the name of the client certificate
+ *   cert:app            the name in the client certificate
  *   token:ci            the name of the access token
- *   address:10.0.0.7    the address, where there is neither
+ *   address:10.0.0.7    the IP address of a client that has neither a certificate nor a token
  *
- * `wire/names/callers.ts` makes and checks these texts.
+ * `wire/names/callers.ts` creates and validates these strings.
  */
 export type ClientCaller = `cert:${string}` | `token:${string}` | `address:${string}`;
 
-/** A client, or `node` for a request that a node makes itself, for example when the leader expires a lease. */
+/** The sender of a request: a client's identity, or `node` for a node's own request, such as a lease expiry. */
 export type Caller = ClientCaller | 'node';
 
 /**
- * The weight of each caller wherever a resource is shared equally among callers: a caller of weight n gets n shares.
- * This helps when many clients have one identity, such as a fleet with one token. Unlisted callers have weight 1.
+ * Maps a caller (a client identity) to its quota weight. A caller of weight n gets n times the usual share of a shared
+ * resource. Weights help when many clients have one identity, for example one access token. The default weight is 1.
  */
 export type CallerWeights = ReadonlyMap<Caller, number>;
 
@@ -24,9 +24,9 @@ export function weightOf(weights: CallerWeights | undefined, caller: Caller): nu
 }
 
 /**
- * Whether `caller` may use something that `owner` created. A client's address may change while it runs, so all callers
- * that are identified by address count as one owner; only an unguessable id protects what they create. A node may act
- * for every caller.
+ * Whether the client identity `caller` may use something, such as a session, that `owner` created. A node may act for
+ * any owner. All clients that are identified only by IP address count as one owner, because a client's address may
+ * change while it runs. So only an unguessable id protects what such a client creates.
  */
 export function isSameOwner(caller: Caller, owner: Caller): boolean {
   return caller === owner || caller === 'node' || (isAddress(caller) && isAddress(owner));

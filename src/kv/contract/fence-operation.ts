@@ -1,23 +1,25 @@
 /**
- * Fencing. A line is a key prefix under which the holder of a lock and all waiters have tickets: keys that end with the
- * revision that created them. The first ticket in the line holds the lock, and its create revision is the fencing
- * token. So every holder has a higher token than all earlier holders.
+ * Types for fencing, which keeps a former lock holder from writing.
  *
- *   ~lock/nightly#0000000000000042   holds; token 42
- *   ~lock/nightly#0000000000000057   next
+ * A lock is a wait queue of keys under one prefix, called its line. Each client in the queue has a ticket: a key that
+ * ends with the revision that created it. The client with the first ticket holds the lock, and that ticket's create
+ * revision is the fencing token. So every holder has a higher token than all earlier holders.
  *
- * A write with a fence takes effect only while the fence's token is the current holder's token. Under a fenced prefix,
- * every write needs a fence.
+ *   ~lock/nightly#0000000000000042   holds the lock; the token is 42
+ *   ~lock/nightly#0000000000000057   waits
+ *
+ * A write that carries a token takes effect only if it is the current holder's token. A key prefix can be fenced: then
+ * every write under that prefix must carry a token.
  */
 import type { Caller } from './caller.ts';
 import type { Bytes, Revision } from './record.ts';
 
 /**
- * A fencing token sent with a write. It is valid while the first ticket under `line` has `token` as its create
- * revision.
+ * A fencing token sent with a write, and the lock that the token belongs to. The token is valid while it equals the
+ * create revision of the first key in the lock's wait queue. `line` is the key prefix of that queue.
  */
 export interface Fence {
-  /** The key prefix of the lock's tickets; never empty. */
+  /** The key prefix of the lock's wait queue; never empty. */
   readonly line: Bytes;
   readonly token: Revision;
 }
@@ -25,22 +27,25 @@ export interface Fence {
 export interface FencedPrefix {
   readonly prefix: Bytes;
   /**
-   * The key prefix of the lock whose token a write under `prefix` needs. Neither `line` nor `prefix` may begin with the
-   * other, or creating a ticket for the lock would itself need a token.
+   * Identifies the lock that guards `prefix`, by the key prefix of the lock's wait queue. `line` and `prefix` must not
+   * overlap (neither may start with the other). Otherwise a client could need the lock in order to queue for it.
    */
   readonly line: Bytes;
 }
 
-/** A fenced prefix together with the caller that set the fence. */
+/** A key prefix whose writes need a fencing token, together with the client identity that set this requirement. */
 export interface OwnedFence extends FencedPrefix {
   readonly caller: Caller;
 }
 
 export type FenceOperation =
-  /** Fences a prefix, or removes its fence. Setting a fence on an already fenced prefix replaces that fence. */
+  /**
+   * `fenceSet` makes writes under a prefix require a lock's fencing token, and replaces any earlier fence on that
+   * prefix. `fenceRemove` lifts the requirement.
+   */
   ({ readonly type: 'fenceSet' } & FencedPrefix) | { readonly type: 'fenceRemove'; readonly prefix: Bytes };
 
-/** The reply to a fence operation. `revision` is the current revision, because these operations change no record. */
+/** The reply to `fenceSet` or `fenceRemove`. They create no revision, so `revision` is the store's current one. */
 export type FenceReply =
   | { readonly type: 'fenceSet'; readonly revision: Revision }
   /** `removed` is false if the prefix was not fenced. */
@@ -48,10 +53,13 @@ export type FenceReply =
 
 export type FenceQuery =
   | ({ readonly type: 'fenceVerify' } & Fence)
-  /** Lists fenced prefixes above `after` in order; null for the first page. */
+  /** Lists, in key order, the fenced prefixes that sort after `after`. Pass null to get the first page. */
   | { readonly type: 'fenceList'; readonly after: Bytes | null };
 
 export type FenceResult =
-  /** `current`: the token of the holder; null if nobody holds the lock. */
+  /**
+   * `holds` is true if the given fencing token is valid. `current` is the lock holder's token; null if the lock is
+   * free.
+   */
   | { readonly type: 'fenceVerify'; readonly holds: boolean; readonly current: Revision | null }
   | { readonly type: 'fenceList'; readonly fences: readonly OwnedFence[]; readonly more: boolean };

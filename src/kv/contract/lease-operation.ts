@@ -1,7 +1,9 @@
 /**
- * Operations on leases. The keys of a lease are deleted when the lease ends. Its deadline is a cluster time, set by the
- * grant or the last renewal, so it is the same on all nodes. A lease whose deadline has passed survives if its renewal
- * is applied before its `leaseExpire`.
+ * Operations on leases. When a lease expires or is revoked, its keys are deleted.
+ *
+ * A lease's deadline is in cluster time (the timestamps of log entries), so it is the same on all nodes. Passing the
+ * deadline does not remove the lease: the leader must commit a `leaseExpire`. A renewal that is applied before that
+ * operation keeps the lease alive.
  */
 import type { Caller } from './caller.ts';
 import type { Bytes, Revision } from './record.ts';
@@ -11,12 +13,14 @@ export type LeaseOperation =
   | { readonly type: 'leaseGrant'; readonly id: bigint; readonly ttlMs: number }
   | { readonly type: 'leaseRenew'; readonly ids: readonly bigint[] }
   /**
-   * Removes the lease and deletes its keys, in key order and as one revision. A lease without keys uses no revision.
+   * Removes the lease and deletes all its keys in one revision, in key order. If the lease has no keys, no revision is
+   * created.
    */
   | { readonly type: 'leaseRevoke'; readonly id: bigint }
   /**
-   * Ends those of the leases `ids` whose deadline has passed, each in a revision of its own. `term` is the term of the
-   * proposing leader. In an entry of another term the operation does nothing, so a former leader cannot end leases.
+   * Removes each lease in `ids` whose deadline has passed. The keys of each lease are deleted in a separate revision.
+   * `term` is the term of the leader that proposed the operation. The operation does nothing if its log entry has a
+   * different term, so a deposed leader cannot expire leases.
    */
   | { readonly type: 'leaseExpire'; readonly ids: readonly bigint[]; readonly term: number };
 
@@ -30,7 +34,7 @@ export type LeaseReply =
   /** `ttlsMs` has the remaining time of each lease, in the order of the request; 0 for a lease that does not exist. */
   | { readonly type: 'leaseRenew'; readonly revision: Revision; readonly ttlsMs: readonly number[] }
   | { readonly type: 'leaseRevoke'; readonly revision: Revision; readonly deleted: number }
-  /** `expired` lists the leases that ended, and `deleted` counts their keys. */
+  /** `expired` lists the leases that were removed. `deleted` is the number of keys that were deleted with them. */
   | {
       readonly type: 'leaseExpire';
       readonly revision: Revision;
@@ -40,7 +44,10 @@ export type LeaseReply =
 
 export type LeaseQuery =
   | { readonly type: 'leaseInspect'; readonly id: bigint }
-  /** Lists leases with ids above `after`; null for the first page. At most `limit`; 0 for as many as a page holds. */
+  /**
+   * Lists the leases whose ids are greater than `after`; pass null to get the first page. Returns at most `limit`
+   * leases, or a full page if `limit` is 0.
+   */
   | { readonly type: 'leaseList'; readonly after: bigint | null; readonly limit: number };
 
 export type LeaseResult =
@@ -50,10 +57,13 @@ export type LeaseResult =
 
 export interface LeaseInfo {
   readonly id: bigint;
-  /** The caller that the lease was granted to. */
+  /** The identity of the client that the lease was granted to. */
   readonly caller: Caller;
   readonly ttlMs: number;
-  /** Time until the deadline, by the last applied cluster time. At 0 the lease ends unless it is renewed first. */
+  /**
+   * Time until the lease's deadline, as of the last applied log entry. 0 means that the lease is about to expire,
+   * although a renewal may still save it.
+   */
   readonly remainingMs: number;
   readonly keyCount: number;
 }

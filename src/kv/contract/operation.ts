@@ -18,7 +18,7 @@ export type * from './session-operation.ts';
 
 export type Operation = DataOperation | SessionOperation;
 
-/** Operations that change records or leases, history and fences. */
+/** All operations except those on sessions: they change records, history, leases or fenced prefixes. */
 export type DataOperation =
   | WriteOperation
   | TxnOperation
@@ -29,8 +29,8 @@ export type DataOperation =
 export type WriteOperation = PutOperation | DeleteOperation | IncrementOperation;
 
 /**
- * Conditions of a write, which must all hold when it is applied. `revision` and `version` never hold for an absent key,
- * not even with 0; use `absent`.
+ * A precondition of a write, checked when the write is applied. A `revision` or `version` condition always fails if the
+ * key does not exist, even if it compares with 0. Use `absent` to test for a missing key.
  */
 export type Condition =
   | { readonly type: 'absent' }
@@ -38,7 +38,9 @@ export type Condition =
   | { readonly type: 'revision'; readonly modRevision: Revision }
   | { readonly type: 'version'; readonly version: number };
 
-/** An optional fence: the write then takes effect only while the fence's token is the current lock holder's token. */
+/**
+ * A write may carry a fencing token. Such a write takes effect only if the token is the current lock holder's token.
+ */
 interface Fenced {
   readonly fence?: Fence;
 }
@@ -47,8 +49,8 @@ export interface PutOperation extends Fenced {
   readonly type: 'put';
   readonly key: Bytes;
   /**
-   * Appends the new revision to the key as 16 digits, like the sequential nodes of ZooKeeper. Conditions are refused,
-   * since the key is always new.
+   * If set, the put appends its revision to the key as 16 digits, like a sequential node in ZooKeeper. Such a put must
+   * not have conditions, because its key is always new.
    */
   readonly ticket?: true;
   /** The new value, or `keep` to leave the current value unchanged. With `keep` the key must exist. */
@@ -70,7 +72,7 @@ export interface DeleteOperation extends Fenced {
   readonly returnPrevious: boolean;
 }
 
-/** Adds to a counter. An absent key counts as 0 and is created, also by adding 0. The key keeps its lease. */
+/** Adds to a counter. A missing key counts as 0 and is created, even if `by` is 0. An existing key keeps its lease. */
 export interface IncrementOperation extends Fenced {
   readonly type: 'increment';
   readonly key: Bytes;
@@ -79,9 +81,9 @@ export interface IncrementOperation extends Fenced {
 }
 
 /**
- * Discards the history below `revision`, which becomes the oldest readable revision (the floor). Creates no revision
- * itself. Refused if `revision` is at or below the current floor, as in etcd, or above the next revision. Compacting to
- * the next revision discards all history, so that only the current state can be read.
+ * Discards the history before `revision`, which becomes the oldest readable revision. Compaction creates no revision.
+ * It fails if history was already compacted to `revision` or further, as in etcd. The highest allowed value is the
+ * current revision plus one, which discards all history and leaves only the current state readable.
  */
 export interface CompactOperation {
   readonly type: 'compact';
@@ -89,9 +91,10 @@ export interface CompactOperation {
 }
 
 /**
- * Compares, and then executes one of two lists of steps, all or nothing, as one revision. All comparisons are made
- * first, also those of nested transactions. Each step sees the effects of those before it. If a step fails, all are
- * undone. A key may change only once (`txn-check.ts` in `wire`).
+ * A transaction: evaluates comparisons, then atomically executes one of two lists of steps as one revision. All
+ * comparisons, including those of nested transactions, are evaluated before the first step. Each step sees the effects
+ * of the earlier steps. If a step fails, all steps are undone. A transaction may change each key only once
+ * (wire/operations/txn-check.ts).
  */
 export interface Txn<Step> {
   readonly type: 'txn';
@@ -109,8 +112,8 @@ export type ReadTxn = Txn<ReadStep>;
 export type ReadStep = Read | ReadTxn;
 
 /**
- * Compares a key, or every key of a range. For an absent key the numbers are 0, and no comparison of its value holds,
- * not even `!=`, as in etcd. Values are compared byte by byte.
+ * A transaction's comparison of one key, or of every key in a range. Values are compared byte by byte. As in etcd, a
+ * missing key has version, revisions and lease 0, and every comparison of its value is false, even `!=`.
  */
 export interface Compare {
   readonly target: KeyRange;
@@ -159,7 +162,7 @@ export type WriteReply =
 export interface TxnReply {
   readonly type: 'txn';
   readonly revision: Revision;
-  /** Whether the comparisons held. */
+  /** Whether all comparisons of the transaction were true, so that its `do` branch was executed. */
   readonly succeeded: boolean;
   /** One result for each executed step. */
   readonly results: readonly StepResult[];
@@ -182,37 +185,36 @@ export type Failure =
   /** A step of a transaction failed, so no step took effect. `at` is the step's path, such as `do[1].otherwise[0]`. */
   | { readonly code: 'TXN_FAILED'; readonly at: string; readonly cause: StepFailure };
 
-/** The caller has reached its quota of sessions, leases or fences (caller-shares.ts). */
+/** The client has used up its quota of sessions, leases or fenced prefixes (caller-shares.ts). */
 export type QuotaFailure = TooMany<'TOO_MANY_SESSIONS' | 'TOO_MANY_LEASES' | 'TOO_MANY_FENCES'>;
 
 type TooMany<Code extends string> = Code extends string
   ? {
       readonly code: Code;
       readonly caller: Caller;
-      /** How many rows of the table the caller has. */
+      /** How many sessions, leases or fenced prefixes (depending on `code`) this client already has. */
       readonly own: number;
       readonly free: number;
-      /** The maximum number of rows in the table, for all callers together. */
+      /** The maximum number of sessions, leases or fenced prefixes (depending on `code`) for all clients together. */
       readonly limit: number;
     }
   : never;
 
 export type StepFailure =
-  /** A condition did not hold. `current` is the present record. */
+  /** A condition of the write was false. `current` is the key's current record; null if the key does not exist. */
   | { readonly code: 'CONFLICT'; readonly current: KvRecord | null }
   /** The write's fencing token is missing or stale. `current` is the lock holder's token; null without a holder. */
   | { readonly code: 'FENCED'; readonly current: Revision | null }
   | { readonly code: 'NOT_A_COUNTER' }
   | { readonly code: 'COUNTER_OVERFLOW'; readonly value: bigint }
-  /** The revision is no longer in the history. `floor` is the oldest that can be read. */
+  /** The requested revision was removed by compaction. `floor` is the oldest revision that can still be read. */
   | { readonly code: 'COMPACTED'; readonly floor: Revision }
-  /** The revision does not exist yet. `revision` is the present one. */
+  /** The requested revision does not exist yet. `revision` is the store's current revision. */
   | { readonly code: 'FUTURE_REVISION'; readonly revision: Revision }
-  /** The lease does not exist. */
   | { readonly code: 'LEASE_NOT_FOUND'; readonly lease: bigint }
-  /** A step changes a key that an earlier step has changed. */
+  /** A step of a transaction changes a key that an earlier step has already changed. */
   | { readonly code: 'DUPLICATE_KEY' }
-  /** The records do not fit in one answer of `limit` bytes. */
+  /** The records in the result exceed the size limit for one reply, which is `limit` bytes. */
   | { readonly code: 'RESULT_TOO_LARGE'; readonly limit: number };
 
 export type Query = Read | ReadTxn;
@@ -238,23 +240,25 @@ export interface ScanQuery {
   readonly limit: number;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
-  /** Returns only the number of keys. */
+  /** If true, the scan returns only the number of keys in the range, and no records. */
   readonly countOnly: boolean;
 }
 
 /**
- * Reads at an earlier revision; 0 for the current revision. A paginated scan sees one consistent state if every later
- * page asks for the revision of the first page.
+ * A get or scan at an earlier revision. Revision 0 means the current revision. For a consistent paginated scan, request
+ * every page at the revision of the first page.
  */
 export interface PastQuery {
   readonly type: 'past';
   readonly revision: Revision;
   readonly read: GetQuery | ScanQuery;
-  /** Records whose revisions are outside of the filter's bounds count as absent. */
+  /**
+   * If set, the read treats a record as absent unless its create and modification revisions are within these bounds.
+   */
   readonly filter?: RevisionFilter | undefined;
 }
 
-/** Inclusive bounds for the revisions of a record; 0 for no bound. */
+/** Inclusive bounds for a record's `modRevision` and `createRevision`. 0 means unbounded. */
 export interface RevisionFilter {
   readonly minModRevision: Revision;
   readonly maxModRevision: Revision;
@@ -273,19 +277,23 @@ export interface GetResult {
 export interface ScanResult {
   readonly type: 'scan';
   readonly records: readonly KvRecord[];
-  /** With `countOnly`, the number of keys in the range; otherwise the number of records in this page. */
+  /** The number of records in this page; for a `countOnly` scan, the number of keys in the whole range. */
   readonly count: number;
-  /** True if the range continues after (reverse: before) the last key of this page. */
+  /** True if the range has more keys after this page, in the direction of the scan. */
   readonly more: boolean;
 }
 
 /**
- * The answer to a read at an earlier revision. A page examines a limited number of keys, many of which may not have
- * existed then. So a page may be empty without being the last, and a count may cover a part of the range.
+ * The result of a read at an earlier revision. A scan examines a limited number of keys per page, and many of these
+ * keys may not have existed at that revision. So an empty page is not necessarily the last page, and a count may cover
+ * only part of the range.
  */
 export interface PastResult {
   readonly type: 'past';
   readonly result: GetResult | ScanResult;
-  /** The scan continues after (reverse: before) this key, which may be absent; null at the end of the range. */
+  /**
+   * The last key that the scan examined, which need not be in the result. The next page starts beyond this key, in the
+   * direction of the scan. Null if there is no next page.
+   */
   readonly resume: Bytes | null;
 }

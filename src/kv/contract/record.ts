@@ -1,6 +1,6 @@
 export type Bytes = Uint8Array;
 
-/** Increases by one with each committed operation that changes something. An empty store has revision 1. */
+/** The version of the whole store. Each operation that changes records increases it by one. An empty store is at 1. */
 export type Revision = number;
 
 /** A key with its value and metadata. `version` counts the puts since creation; `lease` is 0n without a lease. */
@@ -13,7 +13,10 @@ export interface KvRecord {
   readonly lease: bigint;
 }
 
-/** `end` null: the single key `start`. Otherwise [start, end), where an empty `end` means to the last key. */
+/**
+ * A single key or a range of keys. If `end` is null, it is the single key `start`. Otherwise it is the range [start,
+ * end), and an empty `end` means that the range has no upper bound.
+ */
 export interface KeyRange {
   readonly start: Bytes;
   readonly end: Bytes | null;

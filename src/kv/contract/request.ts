@@ -7,12 +7,19 @@ export interface Request {
   readonly session: bigint;
   /** The request's number within its session, from 1. Requests may arrive in any order. */
   readonly sequence: number;
-  /** The client has received all replies of its session up to this sequence, which is below `sequence`; 0 for none. */
+  /**
+   * The client acknowledges that it has received the replies to all requests of its session up to this sequence number.
+   * Always less than `sequence`; 0 acknowledges nothing.
+   */
   readonly acknowledgedThrough: number;
   readonly caller: Caller;
-  /** If true, this request treats the leases and sessions of other callers as nonexistent. @default false */
+  /**
+   * True if access rules restrict the client. The request then treats other clients' leases and sessions as
+   * nonexistent.
+   * @default false
+   */
   readonly isConfined?: boolean;
-  /** The caller's weight for quotas: how many shares it gets (`CallerWeights`). @default 1 */
+  /** The client's quota weight. With weight n, it gets n times the usual share (`CallerWeights`). @default 1 */
   readonly weight?: number;
   readonly operation: Operation;
 }

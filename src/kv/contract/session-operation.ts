@@ -1,35 +1,37 @@
 /**
- * Sessions. A request that carries a session and a sequence takes effect once, however often it is in the log. The
- * operations on sessions themselves never belong to a session. They may be repeated, except that opening twice makes
- * two sessions; the unused one expires.
+ * Types for client sessions, which deduplicate requests. A request with a session id and a sequence number takes effect
+ * once, even if it appears in the log several times. Session operations themselves are not deduplicated. Repeating them
+ * is harmless, except that a repeated `sessionOpen` creates a second session, which expires unused.
  *
- * A session belongs to the caller that opened it, but callers without a certificate or token all count as one owner
- * (caller.ts). So each client chooses a secret that is mixed into the session's id, and lists show only the number:
+ * A session belongs to the client identity that opened it. But all clients without a certificate or token count as one
+ * owner (caller.ts). To protect its session, a client chooses a secret. A session therefore has two identifiers:
  *
- *   number   the place in the log where it was opened    `sessionList` shows it, and its caller can close it by that
- *   id       number XOR secret                           for everything else
+ *   number   public   the log position of its `sessionOpen`   shown by `sessionList`; the owner can close by number
+ *   id       secret   number XOR secret                       used for everything else
  */
 import type { Caller } from './caller.ts';
 import type { Revision } from './record.ts';
 
 export type SessionOperation =
   /**
-   * Opens a session. It ends after `ttlMs` without renewal, `SESSION_TTL_MS_MAX` at most. `secret`: 63 random bits.
+   * Opens a session, which expires if it is not renewed within `ttlMs` (at most `SESSION_TTL_MS_MAX`). `secret` is 63
+   * random bits that make the session's id unguessable.
    * @default 0n
    */
   | { readonly type: 'sessionOpen'; readonly ttlMs: number; readonly secret?: bigint }
   | { readonly type: 'sessionRenew'; readonly ids: readonly bigint[] }
-  /** Closes a session and drops its stored replies. `id` is the session's id or its number. */
+  /** Closes a session and drops its stored replies. `id` is either the session's secret id or its public number. */
   | { readonly type: 'sessionClose'; readonly id: bigint }
   /**
-   * Ends those of the sessions `ids` whose deadline has passed. `term` is the term of the proposing leader. In an entry
-   * of another term the operation does nothing, so a former leader cannot end sessions.
+   * Removes each session in `ids` whose deadline has passed. `term` is the term of the leader that proposed the
+   * operation. The operation does nothing if its log entry has a different term, so a deposed leader cannot expire
+   * sessions.
    */
   | { readonly type: 'sessionExpire'; readonly ids: readonly bigint[]; readonly term: number }
   /** Asks for the outcome of a request and makes it final: a request that was not applied yet will never be applied. */
   | { readonly type: 'resolve'; readonly session: bigint; readonly sequence: number };
 
-/** The reply to a session operation. `revision` is the current revision, because these operations create none. */
+/** The reply to a session operation. These operations create no revision, so `revision` is the store's current one. */
 export type SessionReply =
   | { readonly type: 'sessionOpen'; readonly revision: Revision; readonly session: bigint }
   /** `ttlsMs` has the remaining time of each session, in the order of the request; 0 for an unknown session. */
@@ -42,20 +44,20 @@ export type SessionReply =
  * same sequence number.
  */
 export type SessionFailure =
-  /** The session belongs to another caller. */
+  /** The session was opened by another client identity, `owner`. */
   | { readonly code: 'SESSION_NOT_OWNED'; readonly owner: Caller }
   /** The session does not exist: it expired or was closed. */
   | { readonly code: 'SESSION_EXPIRED' }
-  /** The client has already acknowledged the reply to this sequence, so the session no longer stores that reply. */
+  /** The client has already acknowledged the reply to this request, so the session no longer stores the reply. */
   | { readonly code: 'SEQUENCE_ACKNOWLEDGED'; readonly acknowledgedThrough: number }
-  /** An earlier `resolve` has decided that this request never takes effect. */
+  /** The client has cancelled this request with a `resolve` operation, so the request is never executed. */
   | { readonly code: 'RESOLVED_NEVER' }
   /** The session stores too many or too large replies. The client must acknowledge some and then retry. */
   | { readonly code: 'TOO_MANY_UNACKNOWLEDGED'; readonly acknowledgedThrough: number };
 
 /**
- * Lists sessions with numbers above `after`, which is null for the first page. Returns at most `limit` sessions; with
- * 0, as many as a page holds.
+ * Lists the sessions whose public numbers are greater than `after`; pass null to get the first page. Returns at most
+ * `limit` sessions, or a full page if `limit` is 0.
  */
 export interface SessionQuery {
   readonly type: 'sessionList';
@@ -72,12 +74,15 @@ export interface SessionResult {
 export interface SessionInfo {
   /** The session's public number. The secret id is never listed. */
   readonly id: bigint;
-  /** The caller that opened the session. */
+  /** The identity of the client that opened the session. */
   readonly caller: Caller;
   readonly ttlMs: number;
-  /** Time until the deadline, by the last applied cluster time. At 0 the session ends unless it is renewed first. */
+  /**
+   * Time until the session's deadline, as of the last applied log entry. 0 means that the session is about to expire,
+   * although a renewal may still save it.
+   */
   readonly remainingMs: number;
-  /** Number of replies that are not acknowledged. */
+  /** Number of replies that the session stores because the client has not acknowledged them yet. */
   readonly replyCount: number;
   readonly replyBytes: number;
 }

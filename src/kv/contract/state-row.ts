@@ -1,6 +1,6 @@
 /**
- * The state as plain data, for snapshots: `capture.ts` writes it and `restore.ts` reads it. First the scalars, then the
- * rows of each table in the order below.
+ * The content of a snapshot: the state as a sequence of plain objects, called rows. `capture.ts` produces the rows and
+ * `restore.ts` reads them. A `ScalarsRow` comes first, then the rows of each table in the order of `TableRows`.
  */
 import type { Caller } from './caller.ts';
 import type { Bytes, KvRecord, OwnedFence, Reply, Revision } from './operation.ts';
@@ -16,8 +16,8 @@ export interface ScalarsRow {
 }
 
 /**
- * The snapshot row types of each table. A table that is added to `Tables` does not compile until it is listed here, and
- * then until capture, restore and the codec in `wire` handle its rows.
+ * The snapshot row types of each table. If you add a table to `Tables`, the compiler requires an entry here. It then
+ * also requires the capture, the restore and the codec in `wire` to handle the new rows.
  */
 export interface TableRows {
   readonly leases: {
@@ -29,9 +29,12 @@ export interface TableRows {
   };
   readonly sessions: SessionRow | AnsweredRow;
   readonly fences: { readonly type: 'fence' } & OwnedFence;
-  /** The records right before revision `floor`. */
+  /** The records as they were just before the oldest readable revision (`floor`). */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
-  /** All changes from revision `floor` on, in order. Applied to the records, they give the present and the past. */
+  /**
+   * All changes from the oldest readable revision on, in order. Replaying them on top of `records` rebuilds both the
+   * current state and the history.
+   */
   readonly history: PutRow | DeleteRow;
 }
 
@@ -46,8 +49,8 @@ interface SessionRow {
 }
 
 /**
- * A stored reply of a session; it follows that session's row. `reply` is null if `resolve` has decided that the request
- * never takes effect.
+ * A snapshot row for one reply that a session stores. It comes after the row of its session. `reply` is null if the
+ * request was cancelled by a `resolve` operation.
  */
 interface AnsweredRow {
   readonly type: 'answered';

@@ -1,9 +1,10 @@
 /**
- * MurmurHash3_x86_128 (Austin Appleby, public domain) with 32-bit multiplications. Each part is hashed with its length
- * and with the previous hash as seed, so the boundaries between parts matter.
+ * MurmurHash3_x86_128 (Austin Appleby, public domain), which needs only 32-bit multiplications. Input is passed to
+ * `absorb` in parts. Each part is hashed with its length, using the previous hash as the seed. So splitting the same
+ * bytes differently gives a different hash.
  *
- * It detects accidents such as a lost or altered record. It does not resist an attacker who chooses the bytes. Hashing
- * 256 bytes takes 0.13 µs through a DataView, and 0.22 µs byte by byte.
+ * The hash detects accidents such as a lost or altered record. It does not resist an attacker who chooses the bytes.
+ * Hashing 256 bytes takes 0.13 µs through a DataView, and 0.22 µs byte by byte.
  */
 
 /** A 128-bit hash as four 32-bit words. */
@@ -43,7 +44,7 @@ export class Murmur128 implements Lanes {
       c = (Math.imul(rotate(c ^ mixC(view.getInt32(at + 8, true)), 15) + d, 5) + 0x96cd1c35) | 0;
       d = (Math.imul(rotate(d ^ mixD(view.getInt32(at + 12, true)), 13) + a, 5) + 0x32ac3b17) | 0;
     }
-    // Words past the end are zero and do not change the hash.
+    // Mix in the last, partial block. Words past the end of the input read as zero, which leaves the hash unchanged.
     this.a = a ^ mixA(wordAt(view, tail, end));
     this.b = b ^ mixB(wordAt(view, tail + 4, end));
     this.c = c ^ mixC(wordAt(view, tail + 8, end));
@@ -96,7 +97,7 @@ function wordAt(view: DataView, at: number, end: number): number {
   return word;
 }
 
-/** Makes every bit of a word depend on every other. */
+/** MurmurHash3's finalizer: mixes a word so that every output bit depends on every input bit. */
 function avalanche(word: number): number {
   let mixed = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);

@@ -1,7 +1,7 @@
 /**
- * Type tags of the encoding by which a reply is hashed and measured. Each value is a tag followed by its content; lists
- * and objects begin with their length. Object fields are sorted by name, so that the encoding does not depend on how
- * the object was built.
+ * Encodes a reply as canonical bytes, which are used only to hash the reply and to measure its size. Each value is a
+ * type tag followed by its content; lists and objects begin with their length. Object fields are sorted by name, so
+ * that the encoding does not depend on how the object was built.
  */
 import { InvariantError } from '../contract/assert.ts';
 
@@ -17,7 +17,10 @@ const TAG = {
   object: 8,
 } as const;
 const FIRST_BYTES = 1_024;
-/** A buffer above this size, in bytes, is replaced at the next write. Otherwise each encoder could retain 16 MiB. */
+/**
+ * If the encoder's buffer has grown beyond this many bytes, the next `write` replaces it. Otherwise each encoder could
+ * retain 16 MiB after one large reply.
+ */
 const KEPT_BYTES = 1 << 20;
 
 /** The name of an object field, and that name's encoded bytes. */
@@ -28,7 +31,7 @@ interface Field {
 
 export class ReplyBytes {
   #view = new DataView(new ArrayBuffer(FIRST_BYTES));
-  /** The same memory as `#view`. */
+  /** The output buffer as a byte array. It shares its memory with `#view`. */
   #room = new Uint8Array(this.#view.buffer);
   #length = 0;
   /**
@@ -46,7 +49,7 @@ export class ReplyBytes {
     return this.#length;
   }
 
-  /** Encodes plain data. `bytes`: the expected size, if known. */
+  /** Encodes `value`, replacing the previous output. `bytes` is the expected encoded size, if known. */
   write(value: unknown, bytes = FIRST_BYTES): void {
     this.#length = 0;
     if (this.#view.byteLength > KEPT_BYTES || this.#view.byteLength < bytes) this.#use(new Uint8Array(bytes));

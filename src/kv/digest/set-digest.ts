@@ -1,6 +1,7 @@
 /**
- * The hash of a set: the sum of the hashes of its members, lane by lane. Members can be added and removed in any order,
- * so the hash depends only on what the set contains (AdHash; Bellare and Micciancio, 1997).
+ * An incremental hash of a set: the sum of the hashes of its members, computed separately for each of the four 32-bit
+ * words. Members can be added and removed in any order; the result depends only on what the set contains (AdHash;
+ * Bellare and Micciancio, 1997).
  */
 import type { Lanes } from './murmur128.ts';
 
@@ -18,8 +19,8 @@ export class SetDigest implements Lanes {
   }
 
   /**
-   * Adds a hash multiplied by a factor that depends on `place`, so that the sum depends on the members' order. The
-   * factor is odd, so the multiplication loses no bits.
+   * Adds a hash multiplied by a factor derived from the member's position, `place`. This makes the sum depend on the
+   * order of the members. The factor is odd, so the multiplication loses no bits.
    */
   addWeighted({ a, b, c, d }: Lanes, place: number): void {
     const factor = 2 * place + 1;

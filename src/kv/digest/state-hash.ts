@@ -7,7 +7,10 @@ import { type Lanes, Murmur128, writeLanes } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
 import type { ReplyBytes } from './reply-bytes.ts';
 
-/** Increase it with every change to what is hashed. Nodes with different formats do not compare their states. */
+/**
+ * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
+ * digests only if they have the same version.
+ */
 export const STATE_DIGEST_FORMAT = 2;
 
 const SEEDS = {
@@ -31,8 +34,8 @@ export class RecordHasher {
   readonly #murmur = new Murmur128();
   readonly #numbers = new DataView(new ArrayBuffer(RECORD_NUMBERS_BYTES));
   /**
-   * A cached view of the buffer that was hashed last. Keys and values of one log block share a buffer, and creating a
-   * view costs half as much as the hashing itself.
+   * A cached DataView of the most recently hashed buffer. The cache pays off because consecutive keys and values often
+   * share a buffer, and creating a DataView costs half as much as the hashing itself.
    */
   #view: DataView = new DataView(new ArrayBuffer(0));
 
@@ -68,7 +71,7 @@ export class RecordHasher {
 const LANES_BYTES = 16;
 const encoder = new TextEncoder();
 
-/** Returns the hash of a caller's name. A table computes it once and reuses it for all rows of that caller. */
+/** Returns the hash of a client identity. A table computes it once and reuses it for all rows that the client owns. */
 export function hashCaller(caller: Caller): Lanes {
   const { buffer, byteOffset, byteLength } = encoder.encode(caller);
   const murmur = new Murmur128();
@@ -113,7 +116,7 @@ export class LeaseHasher {
 }
 
 const SESSION_BYTES: number = 40 + LANES_BYTES;
-/** Size of the session's id and the sequence, which precede the reply. */
+/** Size of the session id and sequence number, which are hashed before the bytes of a stored reply. */
 const ANSWERED_BYTES = 16;
 
 export interface SessionFields {

@@ -1,6 +1,6 @@
 /**
- * How far the log is applied: the entry and the operation that are being executed, and the revision that their changes
- * get. `State` adds the tables.
+ * Tracks how far the log is applied: the current entry, the current operation within it, and the store's revision. The
+ * subclass `State` adds the tables that hold the data.
  */
 import { invariant } from '../contract/assert.ts';
 import type { Caller } from '../contract/caller.ts';
@@ -15,7 +15,10 @@ export const EMPTY_STORE: Revision = 1;
 type RequestHead = Pick<Request, 'caller' | 'isConfined' | 'weight'>;
 const OWN_REQUEST: RequestHead = { caller: 'node' };
 
-/** Number of low bits of a generated id that hold the request's position in its entry. The rest hold the log index. */
+/**
+ * A generated lease or session id stores the request's position within its log entry in this many low bits. The higher
+ * bits store the entry's index.
+ */
 const ORDINAL_BITS = 20n;
 
 /** The part of the state that an operation needs: the apply progress and the given tables. */
@@ -47,17 +50,17 @@ export class Progress {
     return this.#term;
   }
 
-  /** The caller of the operation that is being executed. */
+  /** The identity of the client whose operation is being executed. */
   get caller(): Caller {
     return this.#caller;
   }
 
-  /** Whether the current operation must treat the leases and sessions of other callers as nonexistent. */
+  /** Whether access rules restrict the current client, so that it must not see other clients' leases and sessions. */
   get isConfined(): boolean {
     return this.#isConfined;
   }
 
-  /** The quota weight of the current operation's caller (`CallerWeights`). */
+  /** The current client's quota weight. With weight n, it gets n times the usual share (`CallerWeights`). */
   get weight(): number {
     return this.#weight;
   }
@@ -74,12 +77,13 @@ export class Progress {
     );
     this.#appliedIndex = index;
     this.#term = term;
-    // Cluster time never decreases, whatever an entry says. An entry without requests has the stamp 0.
+    // Never let the replicated clock go backwards. An entry without requests passes 0 as its timestamp.
     this.#clusterTimeMs = Math.max(this.#clusterTimeMs, clusterTimeMs);
   }
 
   /**
-   * Starts an operation. `ordinal` is its position in the entry; `wanted` is how much of each value its reply needs.
+   * Starts an operation. `ordinal` is the operation's position within the log entry. `wanted` says whether the reply
+   * needs the bytes of record values, only their lengths, or neither.
    */
   beginOperation(
     ordinal: number,
@@ -100,21 +104,24 @@ export class Progress {
     this.#rest = rest;
   }
 
-  /** Returns and clears the work that `leave` deferred; null for none. The caller must run it before anything else. */
+  /**
+   * Returns and clears the work that `leave` deferred, such as a range delete; null if there is none. The caller must
+   * run that work before it reads or changes the state again.
+   */
   takeRest(): Iterable<unknown> | null {
     const rest = this.#rest;
     this.#rest = null;
     return rest;
   }
 
-  /** Starts a new change within the current operation, so that the following modifications get a new revision. */
+  /** Makes the following changes use a new revision, although they belong to the same operation. */
   beginChange(): void {
     this.#changed = false;
   }
 
   /**
-   * Generates an id from the entry's index and the operation's position in the entry. Clients may choose ids too, so if
-   * the id is taken, the next free id is returned.
+   * Generates a lease or session id from the entry's index and the operation's position in the entry. If that id is
+   * taken (clients may choose their own ids), returns the next free id.
    */
   madeId(isTaken: (id: bigint) => boolean): bigint {
     let id = (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
@@ -129,12 +136,15 @@ export class Progress {
     this.#revision = revision;
   }
 
-  /** The revision that `revisionOfChange` would return. */
+  /** The revision that the current operation's next change will get. Reading it does not create that revision. */
   get nextRevision(): Revision {
     return this.#changed ? this.#revision : this.#revision + 1;
   }
 
-  /** Call this for every change of a record. All changes of an operation get the same revision. */
+  /**
+   * Returns the revision for a change of a record. The first call in an operation increments the store's revision;
+   * later calls return the same revision.
+   */
   revisionOfChange(): Revision {
     if (this.#changed) return this.#revision;
     this.#changed = true;
@@ -143,7 +153,7 @@ export class Progress {
     return this.#revision;
   }
 
-  /** How much of each value the reply to the current operation needs: the bytes, only the length, or nothing. */
+  /** Whether the current operation's reply needs the bytes of record values, only their lengths, or neither. */
   get wanted(): ValueWanted {
     return this.#wanted;
   }
@@ -153,7 +163,9 @@ export class Progress {
     return this.#changed;
   }
 
-  /** Gives back the revision that the current operation took. Call it after the operation's changes were undone. */
+  /**
+   * Reverts the current operation's increment of the revision, if any. Call it after undoing the operation's changes.
+   */
   takeBackRevision(): void {
     if (this.#changed) this.#revision -= 1;
     this.#changed = false;

@@ -14,9 +14,9 @@ export function allOf<T extends object>(work: Steps<T>): T {
 }
 
 /**
- * The part of the last entry that is not executed yet. Deleting a million keys takes seconds, and a node that did
- * nothing else meanwhile would be considered dead. So an entry is executed in steps, with other work in between.
- * Everything that reads the state finishes it first.
+ * Holds the remaining work of a partly applied log entry. Deleting a million keys takes seconds, and peers would
+ * consider a node dead if it blocked that long. So an entry is applied in small steps, with other work in between. Code
+ * that reads the state must call `finish` first.
  */
 export class Unfinished {
   #work: Iterator<unknown> | null = null;
@@ -25,14 +25,17 @@ export class Unfinished {
     return this.#work !== null;
   }
 
-  /** Finishes the previous entry, then runs the first step of `work`. Most entries need only that one step. */
+  /**
+   * Starts applying a log entry: finishes the previous entry, then runs the first step of `work`. Most entries need
+   * only one step.
+   */
   begin(work: Iterator<unknown>): void {
     this.finish();
     this.#work = work;
     this.advance(1);
   }
 
-  /** Runs at most `stepsMax` steps, some 2 µs each, and returns their number. */
+  /** Continues the partly applied entry for at most `stepsMax` steps of about 2 µs. Returns the number of steps run. */
   advance(stepsMax: number): number {
     let steps = 0;
     for (; this.#work !== null && steps < stepsMax; steps += 1) {

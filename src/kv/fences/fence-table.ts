@@ -1,4 +1,4 @@
-/** The table of fenced prefixes, a part of the replicated state. A write under such a prefix needs a fencing token. */
+/** The table of fenced prefixes: key prefixes under which every write needs a fencing token. It is replicated. */
 import type { Caller } from '../contract/caller.ts';
 import { CallerShares, type Share } from '../tables/caller-shares.ts';
 import { inRange, keyText, liesUnder, textBytes, type TextRange } from '../tables/key-text.ts';
@@ -21,35 +21,41 @@ interface Row {
 /** Describes a write that was refused because it lacked the fencing token for its prefix. */
 export interface FencedOff {
   readonly prefix: Bytes;
-  /** The caller that set the fence. */
+  /** The identity of the client that fenced the prefix. */
   readonly caller: string;
-  /** When the write was refused, in cluster time. */
+  /** When the write was refused, in cluster time (the timestamp of its log entry). */
   readonly atMs: number;
 }
 
-/** A refused write is recorded at most once in this interval, because finding its fence takes a search. */
+/**
+ * Minimum interval between two updates of `fencedOff`, the last refused write. Updates are rate-limited because each
+ * one searches for the fence that refused the write.
+ */
 const FENCED_OFF_EVERY_MS = 1_000;
 
 export class FenceTable {
   readonly digest = new SetDigest();
   readonly shares = new CallerShares(FENCES_MAX);
   readonly #rows = new Map<string, Row>();
-  /** The lengths of the prefixes, each once, longest first. */
+  /** The distinct lengths of the fenced prefixes, longest first. A lookup tries a key's prefix of each length. */
   #lengths: readonly number[] = [];
   readonly #hasher = new FenceHasher();
-  /** The last recorded refusal of a write, for operators only. Not replicated, and null after a restart. */
+  /** The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated. */
   #fencedOff: FencedOff | null = null;
 
   get size(): number {
     return this.#rows.size;
   }
 
-  /** Returns the caller that fenced the prefix; null if it is not fenced. */
+  /** Returns the identity of the client that fenced the prefix; null if the prefix is not fenced. */
   callerOf(prefix: string): Caller | null {
     return this.#rows.get(prefix)?.owner.caller ?? null;
   }
 
-  /** Fences a prefix. An existing fence on the same prefix is replaced, including its line and its owner. */
+  /**
+   * Makes writes under `prefix` require the fencing token of the lock `line`. Replaces any existing fence on the same
+   * prefix.
+   */
   set({ prefix, line, caller }: OwnedFence): void {
     const text = keyText(prefix);
     this.remove(text);
@@ -76,12 +82,15 @@ export class FenceTable {
     this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);
   }
 
-  /** The last write that a fence refused; null for none. Updated at most once a second. */
+  /** The last write that was refused for lack of a fencing token; null if none. Updated at most once a second. */
   get fencedOff(): FencedOff | null {
     return this.#fencedOff;
   }
 
-  /** Records that a write to the key `text`, or to a range that starts there, lacked the token of `line`. */
+  /**
+   * Records, for the node's status, that a write lacked the fencing token of the lock `line`. `text` is the write's
+   * key, or the start of its range.
+   */
   keptOut(text: string, line: string, atMs: number): void {
     if (this.#fencedOff !== null && atMs < this.#fencedOff.atMs + FENCED_OFF_EVERY_MS) return;
     const over = [...this.#over(text)].find((row) => row.line === line);
@@ -92,14 +101,18 @@ export class FenceTable {
   }
 
   /**
-   * Returns the line (the lock's ticket prefix) of the longest fenced prefix of a key; null if the key is not fenced.
+   * Returns the lock whose fencing token a write to the key `text` needs; null if the key is not fenced. A lock is
+   * identified by its line, the key prefix of its wait queue. If several fenced prefixes match, the longest applies.
    */
   lineOver(text: string): string | null {
     for (const { line } of this.#over(text)) return line;
     return null;
   }
 
-  /** Returns the lines (the locks' ticket prefixes) of all fences that may cover a key in the range. */
+  /**
+   * Returns the locks whose fencing tokens a delete of this range needs. A lock is identified by its line, the key
+   * prefix of its wait queue.
+   */
   linesIn(range: TextRange): ReadonlySet<string> {
     const lines = new Set<string>();
     if (range.end !== null && range.end <= range.start) return lines;
@@ -111,7 +124,7 @@ export class FenceTable {
     return lines;
   }
 
-  /** Yields the fences whose prefix the key `text` starts with, longest prefix first. */
+  /** Yields the fenced prefixes that match the key `text`, longest first. */
   *#over(text: string): Generator<Row> {
     for (const length of this.#lengths) {
       const row = length <= text.length ? this.#rows.get(text.slice(0, length)) : undefined;

@@ -1,4 +1,4 @@
-/** Checks writes against fences, and executes the operations and queries of fenced prefixes. */
+/** Checks the fencing tokens of writes, and executes the operations and queries on fenced prefixes. */
 import { unreachable } from '../contract/assert.ts';
 import type { FenceTable } from './fence-table.ts';
 import { keyText, textRange } from '../tables/key-text.ts';
@@ -21,8 +21,8 @@ import type { PageLimits } from '../contract/request.ts';
 type FenceState = StateWith<{ readonly fences: FenceTable; readonly records: RecordTable }>;
 
 /**
- * Returns a `FENCED` failure if the write's fencing token is stale or missing; null if the write may proceed. Only the
- * end of a lease deletes keys without this check.
+ * Returns a `FENCED` failure if the write's fencing token is stale or missing; null if the write may proceed. Every
+ * write passes through this check. Only keys that are deleted together with their lease bypass it.
  */
 export function barrierTo(state: FenceState, operation: WriteOperation): StepFailure | null {
   const { fence } = operation;
@@ -40,7 +40,7 @@ export function barrierTo(state: FenceState, operation: WriteOperation): StepFai
 
 const NONE: readonly string[] = [];
 
-/** Returns the lines (the locks' ticket prefixes) whose fencing tokens the write needs. */
+/** Returns the locks whose fencing tokens the write needs, each as the key prefix of its wait queue. */
 function linesOver(state: FenceState, operation: WriteOperation): Iterable<string> {
   const { fences } = state.tables;
   if (fences.size === 0) return NONE;
@@ -95,7 +95,9 @@ export function answerFenceQuery(state: FenceState, query: FenceQuery, limits: P
   return { type: 'fenceList', fences, more: fences.length < left.length };
 }
 
-/** Returns the first fences that fit within the page limits, but at least one fence, whatever its size. */
+/**
+ * Returns the leading fences that fit within the page limits. Always includes the first fence, even if it is too large.
+ */
 function page(fences: readonly OwnedFence[], { pageRecordsMax, pageBytesMax }: PageLimits): OwnedFence[] {
   let bytes = 0;
   const end = fences.findIndex(({ prefix, line }, number) => {

@@ -1,16 +1,16 @@
-/** Decides how much history to keep. The leader asks regularly and proposes a `compact` operation. */
+/** Decides when to compact history. The leader calls `compactionDue` periodically and proposes the result. */
 import type { Revision } from '../contract/operation.ts';
 
 export interface HistoryKept {
-  /** History is kept for `keptMs` milliseconds or for `keptRevisions` revisions, whichever keeps less. */
+  /** A change stays in history until it is older than `keptMs` milliseconds or `keptRevisions` revisions. */
   readonly keptMs: number;
   readonly keptRevisions: number;
 }
 
 /**
- * Returns the revision to compact to, or null if no compaction is due. History is discarded once it exceeds either
- * limit, the age or the number of revisions. If even the last change is too old, all history is discarded, including
- * the records that this change replaced.
+ * Returns the revision to compact history to, or null if no compaction is due. A change is discarded once it exceeds
+ * either the age limit or the revision limit. If even the newest change is too old, returns the current revision plus
+ * one, which discards all history.
  */
 export function compactionDue(history: HistoryInfo, { keptMs, keptRevisions }: HistoryKept): Revision | null {
   const reached = history.revisionAt(history.clusterTimeMs - keptMs);
@@ -24,11 +24,11 @@ export interface HistoryInfo {
   readonly floor: Revision;
   readonly revision: Revision;
   readonly clusterTimeMs: number;
-  /** Number of events in memory, including those below the floor that are not cleaned up yet. */
+  /** Number of history events (key changes) in memory, including compacted events that are not freed yet. */
   readonly eventCount: number;
   /**
-   * Returns the latest known revision that existed at that cluster time, to about ten seconds; 0 if none is known.
-   * Differs between nodes, so only proposals may depend on it.
+   * Returns the revision that the store had at the given time, accurate to about ten seconds; 0 if unknown. The result
+   * differs between nodes, so use it only to decide what to propose, never to apply an entry.
    */
   revisionAt(clusterTimeMs: number): Revision;
 }

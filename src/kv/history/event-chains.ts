@@ -1,15 +1,15 @@
 /**
- * An index for finding the history events of one key among the events from `start` to `boundary`. An event itself
- * points only to the previous event of its key. This index adds a link to the next event, and from the last event back
- * to the first. So a key's first or next event is found at once, even if the key changed a million times. Events after
- * the boundary are linked as they are appended.
+ * A forward index over history events (key changes), used while a snapshot is written. An event itself points only to
+ * the previous event of its key. This index links each event in [`start`, `boundary`) to the next event of its key, and
+ * a key's last event back to its first. So a key's first or next event is found in constant time. If a key changes
+ * again from `boundary` on, `#then` records the first such event.
  *
- *   event        1    2    3    4    5  |  6    7    8
+ *   event        1    2    3    4    5  |  6    7    8      the bar is `boundary`
  *   key          a    b    a    c    a  |  b    b    d
- *   leads to     3    2    5    4    1  |
- *   then              6                 |
+ *   #leadsTo     3    2    5    4    1  |
+ *   #then             6                 |
  *
- * Takes 8 bytes for each event and is built in one pass.
+ * The index takes 8 bytes per event and is built in one pass.
  */
 import { invariant } from '../contract/assert.ts';
 import type { EventListener, EventNumber, EventRing } from './event-ring.ts';
@@ -21,9 +21,16 @@ export class EventChains implements EventListener {
   readonly #events: EventRing;
   readonly #start: EventNumber;
   readonly #boundary: EventNumber;
-  /** For each event, the next event of its key, or the key's first event if none follows. Offsets from `start`. */
+  /**
+   * Links each history event to the next event of the same key. A key's last event links back to its first event. Both
+   * the array's indexes and its values are offsets from `#start`.
+   */
   readonly #leadsTo: Uint32Array;
-  /** For a key's last event before the boundary: its first event from the boundary on, counted from 1; 0 for none. */
+  /**
+   * Records later changes of the indexed keys. At a key's last indexed event, this array holds the key's next event,
+   * which was appended after the index was created. That event is stored as its offset from `#boundary`, plus one. 0
+   * means that the key has not changed since.
+   */
   readonly #then: Uint32Array;
 
   constructor(events: EventRing, start: EventNumber, boundary: EventNumber) {
@@ -34,7 +41,10 @@ export class EventChains implements EventListener {
     this.#then = new Uint32Array(boundary - start);
   }
 
-  /** Builds the links in steps, yielding an empty page after each. Must finish before `next` or `first` is called. */
+  /**
+   * Builds the index. Periodically yields an empty page of snapshot rows, so that the node can do other work. Must
+   * finish before `next` or `first` is called.
+   */
   *link(): Generator<readonly never[]> {
     for (let at = 0; at < this.#leadsTo.length; at++) {
       if (at % EVENTS_PER_STEP === EVENTS_PER_STEP - 1) yield [];
@@ -43,7 +53,7 @@ export class EventChains implements EventListener {
         this.#leadsTo[at] = at;
         continue;
       }
-      // The previous event was its key's last so far and linked to the key's first event. Move that link here.
+      // Append this event to its key's circular list: it takes over the previous event's link to the first event.
       this.#leadsTo[at] = this.#from(previous);
       this.#leadsTo[previous] = at;
     }
@@ -61,7 +71,9 @@ export class EventChains implements EventListener {
     if (previous >= this.#start && previous < this.#boundary) this.#then[previous - this.#start] = then;
   }
 
-  /** Returns the next event of the same key, also after the boundary; null if there is none. */
+  /**
+   * Returns the next event of the same key, even if it was appended after the index was created; null if none exists.
+   */
   next(event: EventNumber): EventNumber | null {
     const next = this.#start + this.#from(event - this.#start);
     if (next > event) return next;
@@ -69,7 +81,7 @@ export class EventChains implements EventListener {
     return then === 0 ? null : this.#boundary + then - 1;
   }
 
-  /** Returns the first event of a key, given the key's last event before the boundary. */
+  /** Returns a key's first event in the indexed range. `last` must be the key's last event in that range. */
   first(last: EventNumber): EventNumber {
     return this.#start + this.#from(last - this.#start);
   }

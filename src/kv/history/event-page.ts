@@ -1,13 +1,14 @@
 /**
- * The layout of events of history, 4,096 on a page:
+ * The memory layout of history events. An event records one change of a key, and a page holds 4,096 events:
  *
- *   byte  0  revision             float64, of the change
- *         8  the event before      uint32, distance back to the key's previous event; 0 if none is known
- *        12  a far earlier event   uint32, distance back to the target of the skip pointer (event-ring.ts)
- *        16  digest                4 × int32, of all events through this one
+ *   byte  0  revision         float64, the revision of the change
+ *         8  previous event   uint32, distance back to the key's previous event; 0 if none is known
+ *        12  skip pointer     uint32, distance back to a much earlier event of the key (event-ring.ts)
+ *        16  digest           4 × int32, the running hash of all events up to and including this one
  *
- *   beside it  the record before   64 bytes, see record-layout.ts; modRevision 0: there was none. Allocated when an
- *                                  event of the page needs it, which events of new keys never do.
+ * A second buffer holds the record that each event replaced or deleted (64 bytes, record-layout.ts). There, a
+ * modRevision of 0 means that the key did not exist. That buffer is allocated on demand, because events that create a
+ * key do not need it.
  */
 import { MOD_REVISION, ROW_BYTES } from '../rows/record-layout.ts';
 
@@ -34,7 +35,10 @@ export const EVENT_BYTES = 32;
 /** The largest distance between two events that can be stored; far more events than history ever holds. */
 const AGO_MAX = 2 ** 32 - 1;
 
-/** Returns how many events `earlier` lies before `number`; 0 if there is no earlier event or it is too far back. */
+/**
+ * Returns the distance from event `number` back to event `earlier`. Returns 0 if `earlier` is 0 (no event), or if the
+ * distance does not fit in 32 bits.
+ */
 export function ago(number: number, earlier: number): number {
   return earlier === 0 || number - earlier > AGO_MAX ? 0 : number - earlier;
 }

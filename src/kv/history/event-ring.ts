@@ -1,11 +1,13 @@
 /**
- * History as an undo log: for each change of a key, the record before it. A ring of packed rows (event-page.ts) in the
- * order of (revision, ordinal). Old events are removed at the front, and those of a failed transaction at the back.
+ * Stores history as an undo log. Each event records one change of a key, and saves the record as it was before that
+ * change. Events are packed into pages (event-page.ts) in the order in which they happened. Compacted events are
+ * removed at the front, and the events of a failed transaction at the back.
  *
- * History does not slow down current operations: a put only appends here. A past record is found by walking back along
- * the events of its key. Skip pointers shorten the walk, as in a skip list: one event in 64, chosen by a hash of its
- * number, also points to the previous such event of its key, one in 64 of those to the previous one of that level, and
- * so on. So even for a key that changed a million times, the oldest revision is a few hundred hops away.
+ * A write only appends one event, so a long history does not slow it down. A past record is found by walking back along
+ * the events of its key. Skip pointers shorten the walk, as in a skip list. One event in 64, chosen by a hash of its
+ * number, has level 1; one in 64 of those has level 2; and so on. Such an event also points to its key's previous event
+ * of at least the same level. So even for a key that changed a million times, the oldest revision is a few hundred hops
+ * away.
  *
  * Events are numbered from 1. A number is reused only after its event was undone. A pointer to a number below `front`
  * refers to an event that was already freed.
@@ -42,7 +44,10 @@ import type { ValueOwners } from '../rows/value-packing.ts';
 
 export type EventNumber = number;
 
-/** Notified when an event is appended or undone. `previous` is the key's previous event, which may be freed by now. */
+/**
+ * Notified when a history event is appended or undone. `previous` is the number of the same key's previous event, which
+ * may already have been freed.
+ */
 export interface EventListener {
   appended(event: EventNumber, previous: EventNumber): void;
   takenBack(previous: EventNumber): void;
@@ -52,9 +57,12 @@ const GOLDEN_RATIO = 0x9e3779b1;
 const FAR_BITS = 6;
 
 export class EventRing implements ValueOwners {
-  /** Digest of all events ever appended. Subtracting an earlier value gives the digest of the events since then. */
+  /**
+   * Running hash of all history events ever appended. Subtracting an earlier value of this hash gives the hash of the
+   * events appended in between.
+   */
   readonly total = new SetDigest();
-  /** Notified of new and undone events while a snapshot is being made; otherwise null. */
+  /** Notified of appended and undone events while a snapshot is being written; null at other times. */
   listener: EventListener | null = null;
   readonly #values: ValueBlocks;
   readonly #pages: Page[] = [];
@@ -71,7 +79,7 @@ export class EventRing implements ValueOwners {
     this.#values = values;
   }
 
-  /** The first event that still exists; `next` if there is none. */
+  /** The number of the oldest event that was not freed yet; equal to `next` if the ring is empty. */
   get front(): EventNumber {
     return this.#front;
   }
@@ -122,8 +130,8 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Returns the target of a new event's skip pointer: the key's latest event of at least `level`, searching back from
-   * `previous`. Returns 0 if there is none, or for level 0, which needs no skip pointer.
+   * Returns the target of a new event's skip-list pointer. Searches back from `previous` for the same key's latest
+   * event whose skip-list level is at least `level`. Returns 0 if there is no such event, or if `level` is 0.
    */
   #lastAsFar(level: number, previous: EventNumber): EventNumber {
     if (level === 0) return 0;
@@ -138,7 +146,10 @@ export class EventRing implements ValueOwners {
     return this.#page(number).fields.getFloat64(this.#slot(number) * EVENT_BYTES + REVISION, true);
   }
 
-  /** Returns the previous event of the same key. 0, or a number below the front, if it is unknown. */
+  /**
+   * Returns the number of the same key's previous event. A result below `front` (including 0) means that history has no
+   * such event.
+   */
   previous(number: EventNumber): EventNumber {
     return this.#earlier(number, PREVIOUS);
   }
@@ -153,7 +164,7 @@ export class EventRing implements ValueOwners {
     return before === null || isNothing(before, this.#slot(number));
   }
 
-  /** Returns the record before the event; null if there was none. */
+  /** Returns the record that this event replaced or deleted; null if the event created the key. */
   before(number: EventNumber, key: Bytes, wanted: ValueWanted = 'value'): KvRecord | null {
     const { before } = this.#page(number);
     const slot = this.#slot(number);
@@ -163,12 +174,14 @@ export class EventRing implements ValueOwners {
     return readRecord(before.rows, at, key, readValue(before.rows, at, this.#values, block, wanted));
   }
 
-  /** Returns the block of the value in the record before the event. */
+  /** Returns the number of the memory block that holds the value which this event replaced or deleted. */
   blockOf(number: EventNumber): BlockNumber {
     return this.#page(number).before?.blocks[this.#slot(number)] ?? NO_BLOCK;
   }
 
-  /** Moves the value of the old record that this event saved to the newest value block. */
+  /**
+   * Moves the value that this event replaced or deleted to the newest value block, so that its old block can be freed.
+   */
   moveValue(number: EventNumber): void {
     const { before } = this.#page(number);
     const slot = this.#slot(number);
@@ -181,7 +194,7 @@ export class EventRing implements ValueOwners {
     return readLanes(this.#page(number).fields, this.#slot(number) * EVENT_BYTES + DIGEST);
   }
 
-  /** Returns the first event after the revision; `next` if there is none. */
+  /** Returns the first event whose revision is greater than `revision`; `next` if there is no such event. */
   firstAfter(revision: Revision): EventNumber {
     let low = this.#front;
     let high = this.#next;
@@ -193,7 +206,10 @@ export class EventRing implements ValueOwners {
     return low;
   }
 
-  /** Returns the earliest event of a key from `boundary` on, searching back from `last`. */
+  /**
+   * Returns a key's earliest event whose number is at least `boundary`. The search starts at `last`, a later event of
+   * that key, and walks backwards.
+   */
   earliest(last: EventNumber, boundary: EventNumber): EventNumber {
     let number = last;
     for (;;) {
@@ -221,7 +237,7 @@ export class EventRing implements ValueOwners {
     this.#spare = page ?? null;
   }
 
-  /** Restores the record that the last event has replaced or removed. */
+  /** Writes the record that the newest event replaced or deleted back into `row`, to undo that event. */
   putBack(rows: RecordRows, row: Row): void {
     const { before } = this.#page(this.#next - 1);
     const slot = this.#slot(this.#next - 1);
@@ -230,8 +246,8 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Removes the last event after its effect was undone; the record's row owns the saved value again. Does not update
-   * the digest `total`: the caller resets it after undoing the whole revision.
+   * Removes the newest event during a rollback. The caller must already have undone the event's change, so the value
+   * that the event saved is not released here. The caller must also reset the running hash `total` after the rollback.
    */
   takeBack(): void {
     invariant(this.#front < this.#next, 'only what is there is taken back');
@@ -258,7 +274,10 @@ export class EventRing implements ValueOwners {
   }
 }
 
-/** Returns an event's skip-list level: 0 for most events. Each level has one in 64 of the events of the level below. */
+/**
+ * Returns an event's skip-list level, derived from a hash of its number. One event in 64 reaches level 1, one in 64 of
+ * those reaches level 2, and so on.
+ */
 function levelOf(number: EventNumber): number {
   return Math.floor(Math.clz32(Math.imul(number, GOLDEN_RATIO)) / FAR_BITS);
 }

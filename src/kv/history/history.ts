@@ -1,17 +1,17 @@
 /**
- * The past of the store: all events above the floor, the floor itself, and deleted keys that can still be read at some
- * revision.
+ * The store's history: the events (key changes) that can still be read, and an index of deleted keys. The oldest
+ * readable revision is called the floor.
  *
- * What etcd calls compaction is two things here. `compact` raises the floor. It is an operation in the log, so it
- * happens at the same place on every node. `cleanUp` frees events that nobody may read any more. Each node does that
- * when it has time, in small steps, and no answer or digest depends on it.
+ * Compaction has two parts. `compact` raises the floor. It is an operation in the log, so every node applies it at the
+ * same index. `cleanUp` frees the events below the floor. Each node does that in small steps when it has time, and no
+ * reply or digest depends on it.
  *
- *   floor F          what is answered                                         what stays
- *   read below F     COMPACTED                                                nothing
- *   read at F        the state right after revision F                         the record of each key at F
- *   events from F    those of revision F too, also a deletion                 all events of F and above
+ *   request, with floor F   result                                       what must be kept for it
+ *   read below F            COMPACTED                                    nothing
+ *   read at F               the state right after revision F             the record of each key at F
+ *   watch from F            all changes from F on, including deletions   all events of F and above
  *
- * F may be the next revision. Then only the present can be read.
+ * The floor may be the current revision plus one. Then only the current state can be read.
  */
 import { invariant } from '../contract/assert.ts';
 import { type EventListener, type EventNumber, EventRing } from './event-ring.ts';
@@ -29,21 +29,27 @@ export interface Savepoint {
   readonly total: Lanes;
 }
 
-/** Event numbers of deleted keys are stored modulo this value, which exceeds the number of events ever held at once. */
+/**
+ * The index of deleted keys stores event numbers modulo this value, so that they fit in 32 bits. The full number can be
+ * recovered, because history never holds this many events at once.
+ */
 const NUMBER_ENDS = 2 ** 31;
 
-/** Recovers a full event number: returns the first number from `front` on that equals `end` modulo `NUMBER_ENDS`. */
+/**
+ * Recovers a full event number from `end`, its remainder modulo `NUMBER_ENDS`. Returns the smallest number that has
+ * this remainder and is at least `front`.
+ */
 export function withEnd(end: number, front: EventNumber): EventNumber {
   const behind = (end - (front % NUMBER_ENDS) + NUMBER_ENDS) % NUMBER_ENDS;
   return front + behind;
 }
 
-/** The value of the floor, the oldest readable revision, before the first compaction. */
+/** The value of `floor` (the oldest readable revision) while history has never been compacted. */
 export const NO_FLOOR: Revision = 0;
 
 export class History {
   readonly events: EventRing;
-  /** Maps each deleted key to the event that deleted it, modulo `NUMBER_ENDS`. Overwriting a key never touches it. */
+  /** Maps each deleted key to the number of the event that deleted it, modulo `NUMBER_ENDS`. */
   readonly #gone: KeyDirectory;
   readonly #goneOrder = new OrderedKeys();
   readonly #totalAtFloor = new SetDigest();
@@ -63,7 +69,7 @@ export class History {
     return this.#floor;
   }
 
-  /** Digest of the events above the floor and their order. */
+  /** A hash of all events after the oldest readable revision. It also depends on their order within a revision. */
   get digest(): SetDigest {
     const digest = new SetDigest();
     digest.add(this.events.total);
@@ -71,22 +77,25 @@ export class History {
     return digest;
   }
 
-  /** Returns the digest of all events up to the floor revision, including events appended after the floor was set. */
+  /**
+   * Returns the running hash of all events up to and including the oldest readable revision. The value saved by
+   * `compact` is not always enough: compaction may name the next revision, whose events are appended afterwards.
+   */
   #throughFloor(): Lanes {
     const last = this.events.firstAfter(this.#floor) - 1;
     return last < this.events.front ? this.#totalAtFloor : this.events.digest(last);
   }
 
-  /** Returns the event that deleted the key; 0 if history does not know it. */
+  /** Returns the number of the event that deleted the key; 0 if history has no record of the key as deleted. */
   goneAt(text: string): EventNumber {
     const end = this.#gone.find(text);
     return end === undefined ? 0 : withEnd(end, this.events.front);
   }
 
   /**
-   * Returns at most `max` deleted keys that are still readable at some revision, in key order or reversed. Keys that
-   * were deleted at or below the floor and only wait for clean-up are skipped. There may be a million of those, so the
-   * generator yields after each skipped key.
+   * Returns at most `max` deleted keys of the range that a read of a past revision could still see, in key order or
+   * reversed. The index also lists keys that were compacted but not freed yet, and those are skipped. There may be a
+   * million of them, so the generator yields after each skipped key.
    */
   *goneKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
     const found: string[] = [];
@@ -106,7 +115,7 @@ export class History {
     return found.slice(0, max);
   }
 
-  /** Returns at most `max` deleted keys that were not cleaned up yet, in order. */
+  /** Returns at most `max` deleted keys of the range in order, including compacted keys that are not freed yet. */
   goneKeysKept(range: TextRange, max: number): string[] {
     return this.#goneOrder.keys(range, max);
   }
@@ -117,7 +126,8 @@ export class History {
   }
 
   /**
-   * Removes a key from the list of deleted keys because it exists again. Returns the event that had deleted it, or 0.
+   * Removes a key from the index of deleted keys; call it when the key is created again. Returns the number of the
+   * event that had deleted the key, or 0 if the key was not in the index.
    */
   takeGone(text: string): EventNumber {
     if (this.#goneOrder.size === 0) return 0;
@@ -131,13 +141,19 @@ export class History {
     this.#goneOrder.remove(text);
   }
 
-  /** Raises the floor, at most to the next revision. Takes one binary search. */
+  /**
+   * Makes `floor` the oldest readable revision; it may be at most the current revision plus one. This takes only a
+   * binary search, because `cleanUp` frees the events later.
+   */
   compact(floor: Revision): void {
     this.#floor = floor;
     this.#totalAtFloor.set(this.#throughFloor());
   }
 
-  /** Keeps all events from `from` on for a snapshot, until `letGo` or `release`. */
+  /**
+   * Keeps `cleanUp` from freeing the events numbered `from` and above, because a snapshot needs them. `letGo` and
+   * `release` lift the hold.
+   */
   hold(from: EventNumber, listener: EventListener): void {
     invariant(this.#heldFrom === null, 'one snapshot is made at a time');
     this.#heldFrom = from;
@@ -155,7 +171,7 @@ export class History {
     this.events.listener = null;
   }
 
-  /** Frees at most `eventsMax` events that are below the floor and not held by a snapshot. Returns their number. */
+  /** Frees at most `eventsMax` compacted events, except those that a snapshot needs. Returns how many were freed. */
   cleanUp(eventsMax: number): number {
     const { events } = this;
     const end = Math.min(events.next, this.#heldFrom ?? Infinity, events.front + eventsMax);

@@ -1,9 +1,9 @@
 /**
- * Remembers roughly when the store reached which revision. The leader uses it to keep history for a certain time. It is
- * not replicated: what the leader decides becomes a `compact` operation.
+ * Remembers roughly when the store reached each revision, so that the leader can compact history by age. This data is
+ * local to each node; only the `compact` operation that the leader proposes is replicated.
  *
- * There is a mark for every ten seconds of cluster time with a write. When there are more than 1,024, every other one
- * is removed and the interval doubles. So memory is bounded.
+ * One sample of (time, revision) is stored every ten seconds, if the revision has changed. When there are more than
+ * 1,024 samples, every second sample is dropped and the interval doubles, so memory use is bounded.
  */
 import type { Revision } from '../contract/operation.ts';
 
@@ -32,7 +32,7 @@ export class RevisionTimes {
     this.#nextMs = clusterTimeMs + this.#stepMs;
   }
 
-  /** Returns the latest known revision that existed at that time; 0 if none is known. */
+  /** Returns the revision of the last sample taken at or before `clusterTimeMs`; 0 if there is no such sample. */
   revisionAt(clusterTimeMs: number): Revision {
     return this.#marks.findLast((mark) => mark.clusterTimeMs <= clusterTimeMs)?.revision ?? 0;
   }

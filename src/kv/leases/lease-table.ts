@@ -1,6 +1,6 @@
 /**
- * The leases; a part of the replicated state. The records say which keys belong to a lease. The sets of keys here are
- * an index, which `record-table.ts` updates with every change, and have no digest of their own.
+ * The table of leases, a part of the replicated state. Each record names its own lease. The set of keys stored with
+ * each lease is only a reverse index: `record-table.ts` keeps it up to date, and it is not part of the state's hash.
  */
 import { invariant } from '../contract/assert.ts';
 import { CallerShares, type Share } from '../tables/caller-shares.ts';
@@ -21,7 +21,7 @@ export interface Lease {
   readonly id: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
-  /** The quota record of the caller that the lease was granted to. */
+  /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<Share>;
   readonly keys: ReadonlySet<string>;
 }
@@ -73,7 +73,7 @@ export class LeaseTable {
     this.#deadlines.set(id, deadlineMs);
   }
 
-  /** Removes the lease. The caller must then delete its keys. */
+  /** Removes the lease from the table. The calling code must then delete the lease's keys. */
   remove(id: bigint): void {
     const row = this.#row(id);
     invariant(this.#ending.keys.size === 0, 'one lease ends after the other');
@@ -101,8 +101,8 @@ export class LeaseTable {
   }
 
   /**
-   * Returns leases whose deadline has passed, earliest first. Stops when the leases and their keys together would
-   * exceed `max`, but returns at least one lease if any is due.
+   * Returns leases whose deadline has passed, earliest first. `max` limits the number of leases plus the number of
+   * their keys. The first due lease is always returned, even if it exceeds `max`.
    */
   due(clusterTimeMs: number, max: number): bigint[] {
     let weight = 0;
@@ -113,7 +113,7 @@ export class LeaseTable {
     });
   }
 
-  /** Returns at most `max` ids above `after`, in order. */
+  /** Returns at most `max` lease ids greater than `after`, in ascending order. */
   idsAfter(after: bigint | null, max: number): bigint[] {
     return this.#order.after(after, max);
   }

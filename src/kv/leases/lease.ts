@@ -17,7 +17,10 @@ import type { PageLimits } from '../contract/request.ts';
 /** The part of the state that operations on leases use. */
 type LeaseState = StateWith<{ readonly leases: LeaseTable; readonly records: RecordTable }>;
 
-/** Returns the lease; null if it does not exist, or if the request is confined and another caller owns the lease. */
+/**
+ * Returns the lease, or null if it does not exist. If access rules restrict the client (`isConfined`), the leases of
+ * other clients are treated as nonexistent.
+ */
 export function findLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): Lease | null {
   const lease = state.tables.leases.find(id);
   if (lease === null || !state.isConfined) return lease;
@@ -68,7 +71,9 @@ function revoke(state: LeaseState, id: bigint): Reply {
   return { type: 'leaseRevoke', revision: state.revision, deleted };
 }
 
-/** Ends the expired leases among `ids`. Skips leases that were renewed after the leader proposed the expiry. */
+/**
+ * Removes the expired leases among `ids`, with their keys. Skips leases renewed after the leader proposed the expiry.
+ */
 function* expire(state: LeaseState, ids: readonly bigint[], term: number): Generator<unknown, Reply> {
   const { leases } = state.tables;
   const expired: bigint[] = [];
@@ -86,7 +91,7 @@ function* expire(state: LeaseState, ids: readonly bigint[], term: number): Gener
   return { type: 'leaseExpire', revision: state.revision, expired, deleted };
 }
 
-/** Removes a lease and its keys, in key order and as one revision. Returns the number of keys. */
+/** Removes a lease and schedules the deletion of its keys, in key order and in one revision. Returns the key count. */
 function end(state: LeaseState, { id, keys }: Lease): number {
   const { records, leases } = state.tables;
   const { size } = keys;

@@ -32,15 +32,15 @@ import { performTxn } from './txn.ts';
 import type { Steps } from '../entry/unfinished-entry.ts';
 
 /**
- * Reading this many bytes of values from disk counts as one step. So a server turn of about 2,000 steps copies at most
- * 8 MiB plus one reply.
+ * Reading this many bytes of values from disk counts as one step of applying an entry. The server runs about 2,000
+ * steps per event-loop turn, so one turn copies at most 8 MiB plus one reply.
  */
 const COPIED_BYTES_PER_STEP = 4_096;
 
 /**
- * Executes the requests of an entry in order. Each reply is pushed to `replies` as soon as it is known, possibly before
- * deferred work of its request, such as a range delete, is done. Long requests take several steps, and the state must
- * not be read between two steps.
+ * Executes the requests of a log entry in order, and yields between the steps of a long request. The state must not be
+ * read while the generator is paused. Each reply is pushed to `replies` as soon as it is known. For example, a range
+ * delete has its reply before all its keys are deleted.
  */
 export function* performEntry(
   state: State,
@@ -63,7 +63,8 @@ export function* performEntry(
     replies.push(reply);
     const rest = state.takeRest();
     if (rest !== null) yield* rest;
-    // Yield in proportion to the bytes read from disk, so that the server can send those values before more are read.
+    // Yield in proportion to the bytes that this request read from disk. That lets the server send those values before
+    // the next request reads more.
     for (let bytes = state.values.coldReadBytes - copiedBytes; bytes >= COPIED_BYTES_PER_STEP; ) {
       bytes -= COPIED_BYTES_PER_STEP;
       yield;
@@ -101,7 +102,10 @@ function perform(state: State, operation: Operation): Steps<Reply> {
   }
 }
 
-/** Checks the fence, then executes a put, delete or increment. A ticket's key must already include its number. */
+/**
+ * Checks the write's fencing token, then executes the put, delete or increment. If the put asks for the revision to be
+ * appended to its key (`ticket`), the caller must already have done that with `numbered`.
+ */
 function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {
   const barrier = barrierTo(state, operation);
   if (barrier !== null) return fail(state, barrier);
@@ -140,16 +144,16 @@ function put(
 }
 
 /**
- * Reads the current record to check conditions. Its value may be on disk and conditions do not need it, so the value is
- * read only if the reply returns it (`withValue`).
+ * Reads a key's current record in order to check a write's conditions. The value is read only if `withValue` is set,
+ * because conditions do not need the value and it may be on disk.
  */
 function currentOf({ tables, wanted }: State, row: Row, key: Bytes, withValue: boolean): KvRecord {
   return tables.records.read(row, key, withValue ? wanted : 'nothing');
 }
 
 /**
- * Returns a `CONFLICT` failure with the current record. Reads it with `get`, which brings frequently read values back
- * into memory, because many requests may fail on the same record.
+ * Returns a `CONFLICT` failure that contains the key's current record. Many requests may fail on the same record, so
+ * the record is read with `get`, which moves frequently read values from disk back into memory.
  */
 function conflict(state: State, row: Row | undefined, key: Bytes): FailureReply {
   const current = row === undefined ? null : state.tables.records.get(row, key, state.wanted);
@@ -199,7 +203,10 @@ function removeRange(
   return operation.returnPrevious ? takeRange(state, range) : removeAll(state, range, []);
 }
 
-/** Deletes a range and returns its records, reading one per step. Deletes nothing if they do not fit in a reply. */
+/**
+ * Deletes a range and returns the deleted records, yielding after each record that it reads. If the records do not fit
+ * in one reply, it fails and deletes nothing.
+ */
 function* takeRange(state: State, range: TextRange): Generator<unknown, WriteReply | FailureReply> {
   const { records } = state.tables;
   const size = new AnswerSize();
@@ -223,10 +230,7 @@ function deleted(state: State, count: number, previous: readonly KvRecord[]): Wr
   return { type: 'delete', revision: state.revision, deleted: count, previous };
 }
 
-/**
- * Adds to a counter. Creates a revision only if the key is created or its value changes, so not for an increment by 0
- * of an existing counter.
- */
+/** Adds to a counter. Adding 0 to an existing counter changes nothing and creates no revision. */
 function increment(state: State, { key, by }: IncrementOperation): WriteReply | FailureReply {
   const { records } = state.tables;
   const text = keyText(key);
@@ -241,7 +245,10 @@ function increment(state: State, { key, by }: IncrementOperation): WriteReply | 
   return { type: 'increment', revision: state.revision, value };
 }
 
-/** Raises the floor, the oldest readable revision. Fails at or below the current floor, or beyond the next revision. */
+/**
+ * Makes `revision` the oldest readable revision. Fails if history is already compacted that far, or if `revision` is
+ * greater than the current revision plus one.
+ */
 function compact(state: State, { revision }: CompactOperation): Reply {
   const { history } = state.tables;
   if (revision > state.revision + 1)

@@ -2,13 +2,16 @@ import { keyText, textBytes } from '../tables/key-text.ts';
 import type { Condition, WriteOperation } from '../contract/operation.ts';
 import type { State } from '../state/state.ts';
 
-/** Width of a ticket's number. The highest revision has 16 digits, and zero padding makes keys sort by revision. */
+/**
+ * Number of digits of the revision that is appended to a ticket (a waiter's key in a lock's queue). The highest
+ * possible revision has 16 digits, and zero padding makes the keys sort by revision.
+ */
 const DIGITS = 16;
 const ABSENT: readonly Condition[] = [{ type: 'absent' }];
 
 /**
- * For a ticket put, appends the next revision to the key; returns other operations unchanged. Execute the result before
- * anything else creates a revision.
+ * If the operation is a put with the `ticket` flag, returns a copy with the next revision appended to its key. Returns
+ * other operations unchanged. The caller must execute the result before anything else creates a revision.
  */
 export function numbered(state: State, operation: WriteOperation): WriteOperation {
   if (operation.type !== 'put' || operation.ticket === undefined) return operation;

@@ -1,7 +1,7 @@
 /**
- * Executes transactions. All comparisons are made first, also those of nested transactions, which determines the steps.
- * Then the steps run in order, each on the result of the previous one. If one fails, history undoes all changes and the
- * revision.
+ * Executes transactions. First all comparisons are evaluated, including those of nested transactions; they determine
+ * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
+ * all changes are undone from history, and the store returns to its previous revision.
  */
 import { AnswerSize, recordsIn, tooLarge } from '../records/answer-size.ts';
 import { answerRead } from '../records/answer.ts';
@@ -35,10 +35,10 @@ import type { Steps } from '../entry/unfinished-entry.ts';
  */
 export const TXN_PAGE: PageLimits = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
 
-/** A transaction yields after this many single-key comparisons or operations. */
+/** A transaction pauses after this many single-key comparisons or operations, so that the node can do other work. */
 const ITEMS_PER_STEP = 4;
 
-/** The steps to execute: those of the chosen branch, and of nested transactions. */
+/** The steps of the branch that a transaction's comparisons selected. A nested transaction appears as its own plan. */
 interface Plan {
   readonly branch: 'do' | 'otherwise';
   readonly steps: readonly (Simple | Plan)[];
@@ -110,7 +110,10 @@ interface Means {
   readonly size: AnswerSize;
 }
 
-/** Executes a plan's operations in order. Yields after each record read, because one entry may read very many. */
+/**
+ * Executes the steps of a transaction's chosen branch in order. Yields after each record that is read, because one log
+ * entry may read a very large number of records.
+ */
 function* run(plan: Plan, place: string, means: Means): Generator<unknown, Outcome> {
   const results: StepResult[] = [];
   for (const [number, step] of plan.steps.entries()) {
@@ -167,8 +170,9 @@ function stepFailure(failure: Failure): StepFailure {
 }
 
 /**
- * Ensures that a transaction changes each key at most once, so that a revision has one record per key. Refuses a put of
- * a key that the transaction has put or deleted, and a delete of a key that it has put. Deleting twice is allowed.
+ * Ensures that a transaction changes each key at most once, so that a revision has at most one change per key. A put is
+ * refused if the transaction has already put or deleted the key. A delete is refused if the transaction has already put
+ * the key. Deleting a key twice is allowed.
  */
 class Changes {
   readonly #records: RecordTable;
@@ -181,7 +185,10 @@ class Changes {
     this.#start = start;
   }
 
-  /** Returns true if the step would change a key a second time. Otherwise records the key of a put or increment. */
+  /**
+   * Returns true if the step would change a key that the transaction has already changed. Otherwise returns false, and
+   * remembers the key if the step is a put or an increment.
+   */
   twice(step: WriteOperation): boolean {
     if (step.type === 'delete') {
       const range = textRange(step.target);

@@ -15,15 +15,15 @@ import type {
 /** Maximum size of the records in one reply, in bytes. The same on every node, because it affects transactions. */
 export const ANSWER_BYTES_MAX: number = 8 << 20;
 
-/** Bytes counted for each record in addition to its key and value, for its revisions, version and lease. */
+/** Bytes counted for a record's metadata (revisions, version and lease), in addition to its key and value. */
 const RECORD_CHARGE_BYTES = 64;
 
-/** Counts the size of an answer. A single record always fits. */
+/** Adds up the size of the records in a reply and checks it against the limit. The first record is always accepted. */
 export class AnswerSize {
   #bytes = 0;
   #records = 0;
 
-  /** Adds a record. Returns false if it does not fit. */
+  /** Counts a record towards the reply's size. Returns false if the reply is now too large. */
   takes(record: KvRecord | null): boolean {
     if (record === null) return true;
     this.#records += 1;
@@ -41,8 +41,8 @@ export function tooLarge(): TooLarge {
 type GetAnswer = GetResult | { readonly type: 'failure'; readonly failure: TooLarge };
 
 /**
- * Returns the record of every key, or a failure if they do not fit in one reply. A partial result is not possible,
- * because a missing record would mean that its key is absent.
+ * Returns the record of every key, or a failure if the records do not fit in one reply. It never returns a partial
+ * result, because the client would take an omitted record to mean that the key does not exist.
  */
 export function getAll(keys: readonly Bytes[], read: (key: Bytes) => KvRecord | null): GetAnswer {
   const size = new AnswerSize();
@@ -74,7 +74,7 @@ export function* getEach(
   return { type: 'get', records };
 }
 
-/** Returns all records in the result of a step. */
+/** Returns all records in the result of one step of a transaction. */
 export function recordsIn(result: StepResult): readonly (KvRecord | null)[] {
   switch (result.type) {
     case 'put':

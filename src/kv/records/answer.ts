@@ -1,4 +1,7 @@
-/** Answers reads. The page limits bound the time of a current read; reads of past revisions run in steps. */
+/**
+ * Answers gets and scans. A read of the current state runs in one go, and the size limits bound its duration. A read of
+ * a past revision can take longer, so it runs in small steps.
+ */
 import { getAll } from './answer-size.ts';
 import { invariant } from '../contract/assert.ts';
 import { keyText, textBytes, textRange } from '../tables/key-text.ts';
@@ -15,7 +18,7 @@ import { answerPast, type Past } from './past.ts';
 import type { PageLimits } from '../contract/request.ts';
 import type { Steps } from '../entry/unfinished-entry.ts';
 
-/** Answers a get or a scan. Transactions use it for their steps. */
+/** Answers a get or a scan, of the current state or a past revision. Reads within transactions use it too. */
 export function answerRead(
   state: Past,
   query: Read,

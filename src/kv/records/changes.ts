@@ -1,8 +1,9 @@
 /**
- * Returns changes for watches: the events of history in order, with the record before and after each.
+ * Supplies the changes that watches report: each history event in order, with the record before and after it.
  *
  * An event stores only the record before its change. The record after the change is stored in the next event of the
- * same key, or is the current record. So a range of history is read backwards. A key changes at most once per revision.
+ * same key, or is the current record. So `read` walks the events backwards and remembers each key's next event. A key
+ * changes at most once per revision.
  *
  *   event   change         stores (the record before)   the record after is found in
  *   5       put a = 1      a is absent                  event 7
@@ -17,14 +18,17 @@ import type { KvRecord, Revision } from '../contract/operation.ts';
 import type { RecordTable } from './record-table.ts';
 import type { Unfinished } from '../entry/unfinished-entry.ts';
 
-/** The place of a change in the order of all changes. Only valid on this node. */
+/** The position of a change in this node's history. Positions differ between nodes, so never send or replicate one. */
 export type ChangePlace = EventNumber;
 
-/** One change of a key. `before` and `after` read the records lazily, which works until the change is cleaned up. */
+/**
+ * One change of a key. `before` and `after` read the records lazily from history, so call them before `cleanUp` frees
+ * the change.
+ */
 export interface Change {
   readonly place: ChangePlace;
   readonly revision: Revision;
-  /** The key as text (key-text.ts). */
+  /** The key, as a string with one character per byte (key-text.ts). */
   readonly text: string;
   readonly isDeletion: boolean;
   /** Returns the record after the change; null if the change deleted the key. */
@@ -34,11 +38,11 @@ export interface Change {
 }
 
 export interface ChangesFound {
-  /** The changes whose keys are wanted, in order. */
+  /** The history positions of the changes whose keys passed the `isWanted` filter, in order. */
   readonly places: readonly ChangePlace[];
-  /** Where the next search begins. */
+  /** The history position at which the next call of `find` should continue. */
   readonly next: ChangePlace;
-  /** True if the search ended within a revision, which continues at `next`. Otherwise all revisions are complete. */
+  /** True if the search stopped in the middle of a revision. The rest of that revision's changes begin at `next`. */
   readonly isCut: boolean;
 }
 
@@ -59,7 +63,7 @@ export class ChangeLog {
     return this.#history.events.next;
   }
 
-  /** The position of the oldest change in memory; earlier changes were cleaned up. */
+  /** The position of the oldest change that is still in memory. Earlier changes were compacted and freed. */
   get front(): ChangePlace {
     return this.#history.events.front;
   }
@@ -69,15 +73,15 @@ export class ChangeLog {
     return this.#history.floor;
   }
 
-  /** Returns the first change of `revision` or a later one. `revision` must not be below the floor. */
+  /** Returns the position of the first change at or after `revision`. `revision` must not have been compacted. */
   placeOf(revision: Revision): ChangePlace {
     return this.#history.events.firstAfter(revision - 1);
   }
 
   /**
-   * Finds the changes of wanted keys among at most `looksMax` changes from `from` on, at about 0.05 µs each. The search
-   * ends at a revision boundary, unless the first revision alone has more than `looksMax` changes; that revision then
-   * needs several calls.
+   * Finds the changes whose keys pass `isWanted`, starting at position `from`. Examines at most `looksMax` changes, at
+   * about 0.05 µs each. The search normally stops between two revisions. It stops inside a revision only if that
+   * revision alone has more than `looksMax` changes left.
    */
   find(from: ChangePlace, looksMax: number, isWanted: (text: string) => boolean): ChangesFound {
     this.#unfinished.finish();
@@ -93,8 +97,8 @@ export class ChangeLog {
   }
 
   /**
-   * Returns the changes at `places`. For each key that occurs, `places` must list all its changes from the first place
-   * up to `boundary`.
+   * Returns the changes at the history positions `places`. If `places` contains a change of a key, it must also contain
+   * every later change of that key before the position `boundary`.
    */
   read(places: readonly ChangePlace[], boundary: ChangePlace): Change[] {
     const laterOf = new Map<string, EventNumber>();

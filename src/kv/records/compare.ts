@@ -1,4 +1,4 @@
-/** Evaluates the comparisons of a transaction on the present state. */
+/** Evaluates the comparisons of a transaction against the current state. */
 import { unreachable } from '../contract/assert.ts';
 import { keyText, textRange } from '../tables/key-text.ts';
 import type { Bytes, Compare, KvRecord, Operand } from '../contract/operation.ts';
@@ -31,7 +31,10 @@ function holdsAt(records: RecordTable, text: string, compare: Compare): boolean 
   return accepts(operator, order(record, operand));
 }
 
-/** For an absent key the numbers are 0, and no comparison of its value holds, as in etcd. */
+/**
+ * Evaluates a comparison for a key that does not exist. As in etcd, the key's version, revisions and lease count as 0,
+ * and every comparison of its value is false.
+ */
 function holdsForNothing({ operator, operand }: Compare): boolean {
   return operand.type !== 'value' && accepts(operator, sign(0, zeroOf(operand)));
 }
@@ -40,7 +43,10 @@ function zeroOf(operand: Exclude<Operand, { type: 'value' }>): number | bigint {
   return operand.type === 'lease' ? operand.lease : operand.number;
 }
 
-/** Returns a negative number, 0 or a positive number if the record is below, equal to or above the operand. */
+/**
+ * Compares the record's field with the operand. The result is negative if the field is less, 0 if it is equal, and
+ * positive if it is greater.
+ */
 function order(record: KvRecord, operand: Operand): number {
   switch (operand.type) {
     case 'value':
@@ -71,7 +77,7 @@ function accepts(operator: Compare['operator'], difference: number): boolean {
   }
 }
 
-/** Returns -1, 0 or 1. Uses only `<` and `>`, because a number and a bigint are never equal by `===`. */
+/** Compares two numbers and returns -1, 0 or 1. Avoids `===`, which is always false for a number and a bigint. */
 function sign(left: number | bigint, right: number | bigint): number {
   return Number(left > right) - Number(left < right);
 }

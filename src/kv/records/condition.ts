@@ -6,7 +6,10 @@ export function allHold(conditions: readonly Condition[], current: KvRecord | nu
   return conditions.every((condition) => holds(condition, current));
 }
 
-/** Whether one condition holds. A `revision` or `version` condition never holds for an absent key, not even with 0. */
+/**
+ * Whether one condition is true. `revision` and `version` conditions are false for a missing key, even if they compare
+ * with 0.
+ */
 function holds(condition: Condition, current: KvRecord | null): boolean {
   switch (condition.type) {
     case 'absent':

@@ -1,4 +1,6 @@
-/** Counters are signed 64-bit integers. They are stored as decimal digits, so that `get` shows them. */
+/**
+ * Counters are signed 64-bit integers. They are stored as decimal text, so that a plain `get` shows a readable number.
+ */
 import { keyText, textBytes } from '../tables/key-text.ts';
 import type { Bytes } from '../contract/operation.ts';
 
@@ -9,7 +11,7 @@ const DIGITS_MAX = INT64_MIN.toString().length;
 /** Matches the canonical decimal form of an integer: no plus sign, no leading zeros, no minus zero. */
 const CANONICAL = /^(?:0|-?[1-9][0-9]*)$/u;
 
-/** Returns null for anything that `printCounter` does not produce. */
+/** Parses a stored counter. Returns null unless the value is a signed 64-bit integer in canonical decimal form. */
 export function parseCounter(value: Bytes): bigint | null {
   if (value.length > DIGITS_MAX) return null;
   const digits = keyText(value);

@@ -20,10 +20,13 @@ import type { PageLimits } from '../contract/request.ts';
 import type { Steps } from '../entry/unfinished-entry.ts';
 import type { ValueWanted } from '../rows/value-blocks.ts';
 
-/** A scan examines up to this many keys per record of the page limit, as many may be absent at the revision read. */
+/**
+ * A scan at a past revision may examine this many keys for each record that fits in a page. It needs the extra keys
+ * because many of them may not have existed at that revision.
+ */
 const LOOKS_PER_RECORD = 4;
 
-/** The revision that stands for the present in a query. */
+/** In a query, revision 0 means the current revision. */
 const PRESENT: Revision = 0;
 
 interface UnreadableResult {
@@ -34,15 +37,15 @@ interface UnreadableResult {
 export interface Past {
   readonly records: RecordTable;
   readonly history: History;
-  /** The present revision. */
+  /** The store's current revision. */
   readonly revision: Revision;
-  /** How much of each value the reply needs: the bytes, only the length, or nothing. */
+  /** Whether the reply needs the bytes of record values, only their lengths, or neither. */
   readonly wanted: ValueWanted;
 }
 
 /**
- * Answers a read at an earlier revision. Runs in steps, because a scan examines many keys, and finding the old record
- * of a key that changed a million times takes a few hundred hops.
+ * Answers a read at an earlier revision. The read can be slow, so it runs in small steps: a scan examines many keys,
+ * and finding the old record of one frequently changed key can take a few hundred hops through history.
  */
 export function answerPast(
   past: Past,
@@ -58,7 +61,7 @@ export function answerPast(
   const find: Find = (text) => {
     const key = textBytes(text);
     if (filter !== undefined) {
-      // The value may be outside of memory, so it is only read for records that pass the filter.
+      // Check the filter without reading the value, because the value may be on disk.
       const record = past.records.readBefore(boundary, text, key, 'nothing');
       if (record === null || !lets(filter, record)) return null;
     }
@@ -73,7 +76,10 @@ function* get(find: Find, keys: readonly Bytes[]): Generator<unknown, PastResult
   return result.type === 'failure' ? result : { type: 'past', result, resume: null };
 }
 
-/** Returns the record of a key if it passes the filter, with its value unless only keys are wanted. */
+/**
+ * Returns a key's record at the requested revision; null if the key did not exist or the query's filter rejects the
+ * record. The value is left empty if the query asks only for keys or a count.
+ */
 type Find = (text: string) => KvRecord | null;
 
 function lets(filter: RevisionFilter, { modRevision, createRevision }: KvRecord): boolean {
@@ -88,7 +94,7 @@ function isWithin(revision: Revision, min: Revision, max: Revision): boolean {
   return revision >= min && (max === 0 || revision <= max);
 }
 
-/** Returns why the revision cannot be read; null if it can. */
+/** Returns a failure if the revision `wanted` is compacted or in the future; null if it can be read. */
 export function unreadable({ history, revision }: Past, wanted: Revision): Failure | null {
   if (wanted > revision) return { code: 'FUTURE_REVISION', revision };
   return wanted < Math.min(history.floor, revision) ? { code: 'COMPACTED', floor: history.floor } : null;
@@ -123,7 +129,10 @@ function* scan(past: Past, find: Find, query: ScanQuery, limits: PageLimits): Ge
   return { type: 'past', result: { type: 'scan', records: found, count, more }, resume };
 }
 
-/** Returns the first `max` keys of the range (reverse: the last ones), deleted ones included. */
+/**
+ * Returns the first `max` keys of the range in the direction of the scan, including deleted keys that history still
+ * has.
+ */
 function* keysOf(
   { records, history }: Past,
   { range, reverse }: ScanQuery,

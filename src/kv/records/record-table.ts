@@ -1,6 +1,7 @@
 /**
- * The present records: a hash table for single keys, ordered keys for ranges, rows for their content, and a digest.
- * Every change is added to history first, which allows reads of the past and undoing a transaction.
+ * The table of current records. It consists of a hash table for point lookups, a sorted key list for ranges, packed
+ * rows with the records' content, and a running hash. Every change is first appended to history, which is used to read
+ * past revisions and to roll back transactions.
  */
 import { invariant } from '../contract/assert.ts';
 import type { EventNumber } from '../history/event-ring.ts';
@@ -17,11 +18,11 @@ import { RecordHasher } from '../digest/state-hash.ts';
 import type { ValueBlocks, ValueWanted } from '../rows/value-blocks.ts';
 import { ValuePacking } from '../rows/value-packing.ts';
 
-/** Events are numbered from 1. */
+/** Stands for "no history event". Real events are numbered from 1. */
 const NO_EVENT: EventNumber = 0;
 const SORTED_AT_ONCE = 16;
 
-/** Which keys belong to which lease. */
+/** The index of each lease's keys, which the record table keeps up to date. */
 interface LeasedKeys {
   attach(lease: bigint, text: string): void;
   detach(lease: bigint, text: string): void;
@@ -31,7 +32,7 @@ interface RecordTableParts {
   readonly history: History;
   readonly leases: LeasedKeys;
   readonly values: ValueBlocks;
-  /** See `StateMemory`. */
+  /** The secret seed of the hash table of keys (see `StateMemory`). */
   readonly keySeed: number;
 }
 
@@ -44,9 +45,9 @@ export class RecordTable {
   readonly #order = new OrderedKeys();
   readonly #rows: RecordRows;
   readonly #hasher = new RecordHasher();
-  /** Compacts sparse value blocks, for the values of current records and of history. */
+  /** Defragments value storage: moves the values of current records and of history out of mostly empty blocks. */
   readonly packing: ValuePacking;
-  /** Number of keys that are being deleted and are still in the ordered list. */
+  /** Number of keys whose deletion `removeKeys` has scheduled, but which are still in `#order`. */
   #leaving = 0;
 
   constructor({ history, leases, values, keySeed }: RecordTableParts) {
@@ -73,7 +74,10 @@ export class RecordTable {
     return row;
   }
 
-  /** Returns a record for a point read, and may bring its value back from disk into memory. Scans use `read`. */
+  /**
+   * Returns the record for a single-key read. If the value is on disk, it may be moved back into memory. Scans use
+   * `read` instead, which never moves a value.
+   */
   get(row: Row, key: Bytes, wanted: ValueWanted): KvRecord {
     return wanted === 'value'
       ? this.#rows.read(row, key, this.#rows.recall(row))
@@ -114,20 +118,25 @@ export class RecordTable {
     return reverse ? this.#order.keysReversed(range, max) : this.#order.keys(range, max);
   }
 
-  /** Returns the number of the key's last history event, which may be freed by now; 0 for none. */
+  /**
+   * Returns the number of the key's latest history event, or 0 if there is none. The event may already have been freed.
+   */
   lastEvent(text: string): EventNumber {
     const row = this.#rowOf.find(text);
     return row === undefined ? this.#history.goneAt(text) : this.#rows.lastEvent(row);
   }
 
-  /** Returns the last event of the key before the event `boundary`; 0, or a number below the front, for none. */
+  /**
+   * Returns the number of the key's last history event before the event numbered `boundary`. A result below
+   * `events.front` (including 0) means that history has no such event.
+   */
   lastEventBefore(boundary: EventNumber, text: string): EventNumber {
     const last = this.lastEvent(text);
     const { events } = this.#history;
     return last < boundary ? last : events.previous(events.earliest(last, boundary));
   }
 
-  /** Returns the record of the key right before the event `boundary`. */
+  /** Returns the key's record as it was just before the history event numbered `boundary`; null if it did not exist. */
   readBefore(boundary: EventNumber, text: string, key: Bytes, wanted?: ValueWanted): KvRecord | null {
     const row = this.#rowOf.find(text);
     const last = row === undefined ? this.#history.goneAt(text) : this.#rows.lastEvent(row);
@@ -136,7 +145,7 @@ export class RecordTable {
     return row === undefined ? null : this.read(row, key, wanted);
   }
 
-  /** Creates the record, or makes a new version. `row`: what `find` returned for the key. */
+  /** Creates or overwrites the key's record. `row` must be the result of `find(text)`. */
   put(
     text: string,
     row: Row | undefined,
@@ -197,7 +206,10 @@ export class RecordTable {
     this.#removed(text, row, revision);
   }
 
-  /** Returns steps that delete the keys, which must exist, in key order. `size` excludes the keys at once. */
+  /**
+   * Returns an iterator that deletes the keys in key order, one per step. All the keys must exist. `size` stops
+   * counting them immediately, before the iterator runs.
+   */
   removeKeys(texts: ReadonlySet<string>, revision: Revision): Iterable<unknown> {
     this.#leaving += texts.size;
     return this.#removeLeaving(texts, revision);
@@ -211,7 +223,10 @@ export class RecordTable {
     }
   }
 
-  /** Deletes every record of the range in key order. Returns their number; each deletion is a step of `work`. */
+  /**
+   * Starts deleting all records in the range. Returns their count, and an iterator, `work`, that the caller must run to
+   * completion. Each step of `work` deletes one record, in key order.
+   */
   removeRange(
     range: TextRange,
     revision: Revision,
@@ -243,7 +258,7 @@ export class RecordTable {
     this.#rows.release(row);
   }
 
-  /** Undoes every event since the savepoint, the last one first, one in each step. */
+  /** Rolls back all changes made since the savepoint, newest first. Yields after each undone change. */
   *takeBack({ next, total }: Savepoint): Generator<void> {
     const { events } = this.#history;
     while (events.next > next) {

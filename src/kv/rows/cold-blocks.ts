@@ -1,17 +1,17 @@
-/** How much memory values may use, and where further blocks are stored. */
+/** The memory settings of a state machine, and the interface of the disk store for values that exceed its budget. */
 import type { Bytes } from '../contract/operation.ts';
 
-/** A handle for a block of values that is stored outside of memory. It may be reused once the block is freed. */
+/** A handle for a block of values that was moved to disk. The handle may be reused after the block is freed. */
 export type ColdBlock = number;
 
 /**
- * A store on disk for the value blocks of one state machine that exceed its memory budget. The content need not outlive
- * the process, so it is never synced. All calls are synchronous, because the state machine is synchronous.
+ * Disk storage for the blocks of values that exceed a state machine's memory budget. The data is not needed after a
+ * restart, so it is never fsynced. All calls are synchronous, because the state machine is synchronous.
  */
 export interface ColdBlocks {
   /** Stores a block and returns its handle; null if there is no space now. Throws if the store is broken. */
   write(content: Bytes): ColdBlock | null;
-  /** Returns a copy of a part of a block. Throws if the bytes are not those that were written. */
+  /** Returns a copy of a byte range of a block. Throws if the data is corrupt. */
   read(block: ColdBlock, offset: number, length: number): Bytes;
   free(block: ColdBlock): void;
   /** Frees all blocks. The store must not be used afterwards. */
@@ -25,15 +25,15 @@ export interface StateMemory {
    * collide.
    */
   readonly keySeed: number;
-  /** Size of a block, which is written and freed as a whole. */
+  /** Size of the blocks into which values are packed. A block is written to disk and freed as a whole. */
   readonly blockBytes: number;
-  /** The memory budget for values and the store for blocks beyond it; null if all values stay in memory. */
+  /** The memory budget for values, and the disk store for values beyond that budget; null to keep all in memory. */
   readonly beyond: { readonly budgetBytes: number; readonly cold: ColdBlocks } | null;
 }
 
 /**
- * Default size of a value block, in bytes. Writing a block to disk takes about 50 µs. The garbage collector sees the
- * hundreds of values in a block as one object.
+ * Default size of the blocks into which values are packed, in bytes. At this size, writing a block to disk takes about
+ * 50 µs, and the garbage collector sees one object instead of hundreds of values.
  */
 export const VALUE_BLOCK_BYTES: number = 64 * 1_024;
 

@@ -1,13 +1,14 @@
 /**
- * The layout of a record in 64 bytes, one cache line. Used for present records and in events of history.
+ * The layout of a record in a row of 64 bytes, one cache line. Both current records and the old records that history
+ * saves use this layout.
  *
  *   byte  0  createRevision   float64        byte 32  hash                        4 × int32
  *         8  modRevision      float64             48  offset of the value          uint32
  *        16  version          float64             52  length of the value          uint32
  *        24  lease            int64               56  number of its key's last event float64
  *
- * The offset is within a block of values (value-blocks.ts), whose number is stored beside the row. The key is stored
- * elsewhere.
+ * The row contains neither the key nor the value. The value is in a shared block (value-blocks.ts). The row has the
+ * value's offset within that block, and the block's number is stored in a separate array.
  */
 import { type Lanes, writeLanes } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord } from '../contract/operation.ts';
@@ -62,7 +63,7 @@ export function readValue(
   return values.read(block, fields.getUint32(at + VALUE_OFFSET, true), length);
 }
 
-/** Moves the value to the newest block and returns the number of that block. */
+/** Moves a record's value from the block `from` to the newest value block, and returns that block's number. */
 export function moveValue(
   fields: DataView,
   at: number,
@@ -76,7 +77,10 @@ export function moveValue(
   return block;
 }
 
-/** Copies a row. The fields from lease to value length are copied as integers, because float64 could alter bits. */
+/**
+ * Copies a record's 64-byte row. The lease, hash, value offset and value length are copied as int32, because copying
+ * them as float64 could change bit patterns that look like NaN.
+ */
 export function copyRow(from: DataView, fromAt: number, to: DataView, toAt: number): void {
   to.setFloat64(toAt + CREATE_REVISION, from.getFloat64(fromAt + CREATE_REVISION, true), true);
   to.setFloat64(toAt + MOD_REVISION, from.getFloat64(fromAt + MOD_REVISION, true), true);

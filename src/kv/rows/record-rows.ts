@@ -1,13 +1,14 @@
 /**
- * Stores the present records as rows (record-layout.ts) in pages. A page never moves, and is freed when it is empty.
- * There is no object for each record, because those make a full garbage collection slow.
+ * Stores the current records as 64-byte rows (record-layout.ts) in large buffers, called pages. A page never moves, and
+ * is freed when it is empty. Records are not JavaScript objects, because millions of objects make a full garbage
+ * collection slow.
  *
- * Beside each page are the numbers of the blocks with its values (value-blocks.ts), and its keys. These are the same
- * strings as in `OrderedKeys`, so no key is in memory twice.
+ * Each page has two side arrays: the block number of each row's value (value-blocks.ts), and each row's key. The key
+ * strings are shared with `OrderedKeys`, so no key is in memory twice.
  *
- * Compared with an object and a Uint8Array for each record (scripts/bench/kv.mjs, keys of 16 B, values of 256 B): 94 B
- * of heap a key instead of 298, 430 B of memory instead of 570, and a full collection with two million keys takes 200
- * ms instead of more than 500. Put and get are as fast.
+ * Measured against one object and one Uint8Array per record (scripts/bench/kv.mjs, 16 B keys, 256 B values): a key
+ * takes 94 B of heap instead of 298 B, and 430 B of memory instead of 570 B. A full collection with two million keys
+ * takes 200 ms instead of over 500 ms. Puts and gets are equally fast.
  */
 import { invariant } from '../contract/assert.ts';
 import { type Lanes, readLanes } from '../digest/murmur128.ts';
@@ -66,7 +67,7 @@ export class RecordRows implements ValueOwners {
     return this.#pages.length - this.#gone.length + (this.#spare === null ? 0 : 1);
   }
 
-  /** The lowest row number. With `next`, which is exclusive, it bounds all rows that may exist. */
+  /** The lowest row number. All rows are numbered from `front` up to, but not including, `next`. */
   readonly front: Row = 0;
 
   get next(): Row {
@@ -93,7 +94,7 @@ export class RecordRows implements ValueOwners {
     return number;
   }
 
-  /** Frees the row. Its value must already have been handed to a history event or released. */
+  /** Frees the row but not its value. The value must already have been released, or taken over by a history event. */
   release(row: Row): void {
     const page = this.#page(row);
     if (isFull(page)) this.#open.push(row >>> PAGE_BITS);
@@ -112,7 +113,10 @@ export class RecordRows implements ValueOwners {
     this.#spare = page;
   }
 
-  /** Writes a record into the row. The row's previous value must have been handed to a history event or released. */
+  /**
+   * Writes a record into the row. This does not free the row's old value: that value must already have been released,
+   * or taken over by a history event.
+   */
   write(row: Row, record: KvRecord, hash: Lanes, lastEvent: number): void {
     const { fields, blocks } = this.#page(row);
     const at = slot(row) * ROW_BYTES;
@@ -126,13 +130,16 @@ export class RecordRows implements ValueOwners {
     this.#values.release(this.blockOf(row), this.valueBytes(row));
   }
 
-  /** Moves the value to the newest block. */
+  /** Moves the row's value to the newest value block, which is in memory. */
   moveValue(row: Row, value?: Bytes): void {
     const { fields, blocks } = this.#page(row);
     blocks[slot(row)] = moveValue(fields, slot(row) * ROW_BYTES, this.#values, this.blockOf(row), value);
   }
 
-  /** Returns the row's value for a point read. Occasionally moves a value from disk to memory, so hot values return. */
+  /**
+   * Returns the row's value for a single-key read. Some reads from disk also move the value back into memory, so
+   * frequently read values end up in memory.
+   */
   recall(row: Row): Bytes {
     const value = this.value(row);
     if (this.#values.comesBack(this.blockOf(row))) this.moveValue(row, value);
@@ -144,13 +151,16 @@ export class RecordRows implements ValueOwners {
     return readRecord(this.#page(row).fields, slot(row) * ROW_BYTES, key, value);
   }
 
-  /** Copies the row to `target`, which owns the value from now on. Returns the block of the value. */
+  /**
+   * Copies the row into the buffer `target`, and returns the number of the block that holds its value. The owner of
+   * `target` becomes responsible for releasing that value.
+   */
   copy(row: Row, target: DataView, targetAt: number): BlockNumber {
     copyRow(this.#page(row).fields, slot(row) * ROW_BYTES, target, targetAt);
     return this.blockOf(row);
   }
 
-  /** Restores a row that `copy` has copied. The row owns the value again. */
+  /** Reverses `copy`: writes a saved record back into the row, which takes over the ownership of its value again. */
   paste(row: Row, source: DataView, sourceAt: number, block: BlockNumber): void {
     const { fields, blocks } = this.#page(row);
     copyRow(source, sourceAt, fields, slot(row) * ROW_BYTES);

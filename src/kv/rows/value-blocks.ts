@@ -1,12 +1,13 @@
 /**
- * Stores the values of records and of history, packed into blocks in the order of arrival. When the memory budget is
- * exceeded, the oldest blocks are moved to disk and become cold:
+ * Stores the values of current records and of history, packed into blocks in the order of arrival. New values are
+ * appended to the open block. When the memory budget is exceeded, the oldest blocks are moved to disk; these are called
+ * cold blocks:
  *
  *   cold ── cold ── … ── oldest in memory ── … ── newest ── open
  *                   └─────────────── budget ──────────────────┘
  *
- * A value keeps its place, a block and an offset, when its block leaves memory. Reading does not bring a block back, so
- * a scan cannot displace other values. `RecordRows.recall` brings back single values.
+ * A value keeps its block number and offset when its block moves to disk. Reading does not load a block back into
+ * memory, so a scan cannot evict other values. Only `RecordRows.recall` moves single values back.
  *
  * Each value has one owner, a record's row or a history event, which must release it. A block is freed when its last
  * value is released. Until then released values waste space in the block; `ValuePacking` moves the live values out.
@@ -36,7 +37,7 @@ interface Block {
 }
 
 export interface ValueStatus {
-  /** Size of the blocks in memory, including released values. */
+  /** Total size of the value blocks in memory, including the space of values that were already released. */
   readonly memoryBytes: number;
   /** Total size of the blocks that were moved to disk, in bytes. */
   readonly coldBytes: number;
@@ -46,8 +47,9 @@ export interface ValueStatus {
 }
 
 /**
- * How much of a value a reply needs. `length` is for replies that no client of this node waits for. The lengths decide
- * whether a reply is too large, which all nodes must agree on, and they are known without reading the disk.
+ * How much of a record's value a reply needs: the bytes, only the length, or nothing. `length` is used when no client
+ * of this node waits for the reply, and avoids reading the value from disk. The length is still needed, because all
+ * nodes must agree on whether the reply exceeds the size limit.
  */
 export type ValueWanted = 'value' | 'length' | 'nothing';
 
@@ -55,17 +57,23 @@ const NOWHERE: ValuePlace = { block: NO_BLOCK, offset: 0 };
 const NOTHING: Bytes = new Uint8Array(0);
 const NOT_COLD: ColdBlock = -1;
 /**
- * A value that does not fit in the open block gets a block of its own if it exceeds this fraction of the block size.
- * Otherwise shared blocks would often stay half empty.
+ * A value larger than this fraction of the block size gets its own block, unless it fits in the block that is being
+ * filled. Starting a new shared block for such values would often leave blocks half empty.
  */
 const SHARED_PART = 1 / 4;
-/** When the disk has no space for a block, the next attempt is made after memory has grown by this many blocks. */
+/** If moving a block to disk fails for lack of space, retry after memory use has grown by this many blocks. */
 const BLOCKS_BETWEEN_TRIES = 64;
-/** Number of blocks of wasted space that is always tolerated before values are repacked. */
+/** Defragmentation tolerates this many blocks of extra wasted space, so that it does not run in a small store. */
 const BLOCKS_WASTED = 4;
-/** After a search that found no sparse block, this fraction of all stored bytes must be released before the next. */
+/**
+ * Defragmentation pauses if it finds no value to move. It resumes when values amounting to this fraction of all stored
+ * bytes have been released.
+ */
 const GONE_SINCE_IN_VAIN = 1 / 8;
-/** One in this many point reads from disk moves its value back into memory, so frequently read values return soon. */
+/**
+ * One in this many single-key reads from disk moves the value back into memory. So values that are read often soon end
+ * up in memory.
+ */
 const ASKED_TO_COME_BACK = 8;
 
 export class ValueBlocks {
@@ -89,9 +97,14 @@ export class ValueBlocks {
   #coldReads = 0;
   #coldReadBytes = 0;
   #askedFor = 0;
-  /** Zero bytes that `blank` returns slices of. The buffer is never written to, so it takes hardly any real memory. */
+  /**
+   * A buffer of zeros; `blank` returns slices of it. It is never written to, so it takes hardly any physical memory.
+   */
   #blank = NOTHING;
-  /** Memory use above which blocks are moved to disk. Equal to the budget, but higher after the disk was full. */
+  /**
+   * Blocks are moved to disk when memory use exceeds this threshold. It normally equals the memory budget, but is
+   * raised when the disk is full, to delay the next attempt.
+   */
   #spillAboveBytes: number;
 
   constructor({ blockBytes, beyond }: StateMemory) {
@@ -160,8 +173,8 @@ export class ValueBlocks {
   }
 
   /**
-   * Moves the oldest blocks to disk while memory exceeds the budget. Stops after twice `addedBytes`, so that no single
-   * call has to clear the whole backlog after the disk was full.
+   * Moves the oldest blocks to disk while memory use exceeds the budget. One call stops after moving twice
+   * `addedBytes`, so that a backlog left by a full disk is cleared gradually.
    */
   #makeRoom(addedBytes: number): void {
     const cold = this.#cold;
@@ -198,7 +211,7 @@ export class ValueBlocks {
     return this.#cold.read(cold, offset, length);
   }
 
-  /** Returns bytes of the right length in place of a value whose content is not needed. */
+  /** Returns `length` zero bytes, as a placeholder for a value of which only the length is needed. */
   blank(length: number): Bytes {
     if (length > this.#blank.length) this.#blank = new Uint8Array(2 * length);
     return this.#blank.subarray(0, length);
@@ -213,14 +226,20 @@ export class ValueBlocks {
     return number !== NO_BLOCK && this.#find(number).content === null;
   }
 
-  /** Counts a point read of a value in this block. Returns whether the owner should move the value back into memory. */
+  /**
+   * Counts a single-key read from this block. Returns true if the caller should now move the value from disk back into
+   * memory.
+   */
   comesBack(number: BlockNumber): boolean {
     if (!this.isCold(number)) return false;
     this.#askedFor += 1;
     return this.#askedFor % ASKED_TO_COME_BACK === 0;
   }
 
-  /** Releases a value of `length` bytes, and frees its block if no live value remains. Only the owner may call this. */
+  /**
+   * Releases a value of `length` bytes, and frees its block if no live value remains there. Only the record or history
+   * event that owns the value may call this.
+   */
   release(number: BlockNumber, length: number): void {
     if (length === 0) return;
     const block = this.#find(number);
@@ -242,13 +261,16 @@ export class ValueBlocks {
     this.#released.push(number);
   }
 
-  /** Whether repacking is worthwhile: over half of the block space is wasted, and no recent search was fruitless. */
+  /**
+   * Whether the blocks should be defragmented. True if over half of their space is wasted, unless `lookedInVain` has
+   * paused defragmentation.
+   */
   get isWasteful(): boolean {
     const isHalfGone = this.#allBytes > 2 * this.#liveBytes + BLOCKS_WASTED * this.#blockBytes;
     return isHalfGone && this.#releasedBytes >= this.#restsUntilReleased;
   }
 
-  /** Records that a search found no value in a sparse block, and pauses repacking until more values are released. */
+  /** Pauses defragmentation until more values are released. Call it when a full search found no value to move. */
   lookedInVain(): void {
     this.#restsUntilReleased = this.#releasedBytes + this.#allBytes * GONE_SINCE_IN_VAIN;
   }
@@ -257,7 +279,7 @@ export class ValueBlocks {
     return this.#memoryBytes + this.#coldBytes;
   }
 
-  /** Whether more than half of the block consists of released values. */
+  /** Whether live values fill less than half of the block. Always false for the block that is being filled. */
   isSparse(number: BlockNumber): boolean {
     if (number === NO_BLOCK || number === this.#openNumber) return false;
     const { liveBytes, bytes } = this.#find(number);

@@ -1,16 +1,16 @@
 /**
- * Moves live values out of blocks that mostly consist of released values, when much space is wasted. Otherwise one
- * small value could keep a block of two hundred times its size allocated.
+ * Defragments value storage: moves live values out of mostly empty blocks, so that these blocks can be freed. Otherwise
+ * one small value could keep a block of two hundred times its size allocated.
  */
 import type { BlockNumber, ValueBlocks } from './value-blocks.ts';
 
-/** A table of numbered items, record rows or history events, each of which may own a value. */
+/** A table of numbered items, each of which may own a stored value. The items are either records or history events. */
 export interface ValueOwners {
   readonly front: number;
   /** One more than the highest item number. */
   readonly next: number;
   blockOf(number: number): BlockNumber;
-  /** Moves the value to the newest block. */
+  /** Moves the item's value to the newest value block, so that its old block can be freed. */
   moveValue(number: number): void;
 }
 
@@ -21,10 +21,12 @@ const COLD_MOVE_COST = 600;
 export class ValuePacking {
   readonly #values: ValueBlocks;
   readonly #tables: readonly ValueOwners[];
-  /** The index of the table in which the search continues. `#hand` is the item number within that table. */
+  /**
+   * The cursor of the search for values to move: `#table` is an index into `#tables`, `#hand` an item in that table.
+   */
   #table = 0;
   #hand = 0;
-  /** Number of rows and events examined since a value was last moved. */
+  /** Number of records and history events that were examined since a value was last moved. */
   #looksInVain = 0;
 
   constructor(values: ValueBlocks, tables: readonly ValueOwners[]) {
@@ -32,7 +34,10 @@ export class ValuePacking {
     this.#tables = tables;
   }
 
-  /** Continues repacking. `costMax` limits the work, in units of examining one row or event (about 10 ns). */
+  /**
+   * Continues moving values out of mostly empty blocks. `costMax` limits the work; one unit is the time to examine one
+   * record or history event, about 10 ns.
+   */
   advance(costMax: number): void {
     if (!this.#values.isWasteful) return;
     const owners = this.#tables.reduce((sum, { front, next }) => sum + next - front, 0);
@@ -51,7 +56,10 @@ export class ValuePacking {
     }
   }
 
-  /** Advances to the next row or event and returns its table. Returns null once when it moves on to the next table. */
+  /**
+   * Advances the cursor to the next item and returns that item's table. At the end of a table, it switches to the next
+   * table and returns null.
+   */
   #step(): ValueOwners | null {
     const table = this.#tables[this.#table];
     this.#hand = Math.max(this.#hand + 1, table?.front ?? 0);

@@ -1,6 +1,6 @@
 /**
- * Returns a reply with its own copies of all keys and values. The originals are slices of shared blocks, so storing the
- * reply in a session would retain blocks that are a thousand times as large.
+ * Copies a reply so that a session can store it. The keys and values in the original reply are slices of large shared
+ * buffers. Storing those slices would retain a thousand times more memory than the reply needs.
  */
 import type {
   Bytes,
@@ -93,8 +93,8 @@ function ofRecord(record: KvRecord | null): KvRecord | null {
 }
 
 /**
- * Copies the keys and values of the records into one shared buffer, since they are freed together. For a hundred
- * thousand small records this takes 35 ms, compared with 150 ms for separate buffers.
+ * Copies the keys and values of the records into one buffer. One buffer suffices because the records are freed
+ * together. For 100,000 small records this takes 35 ms, compared with 150 ms for separate buffers.
  */
 function allPresent(records: readonly KvRecord[]): readonly KvRecord[] {
   const room = new Uint8Array(records.reduce((sum, { key, value }) => sum + key.length + value.length, 0));

@@ -1,9 +1,9 @@
 /**
- * The digest of all sessions and their stored replies. The digest is rarely read, and most replies are dropped before
- * that. So hashing is lazy: a new or changed item is only marked as open, and short-lived replies are never hashed.
+ * Maintains the hash of all sessions and their stored replies. The hash is rarely read, and most replies are dropped
+ * between two reads. So hashing is lazy: a new or changed item is only marked as pending (`isOpen`).
  *
- *   keep        open ──▶ hashed, when somebody asks or too many are open
- *   forget      open: nothing to take back    hashed: subtracted
+ *   item added or changed   mark it as pending; hash it when the digest is read, or when too many items are pending
+ *   item removed            subtract its hash from the digest, if it was ever hashed
  */
 import type { Lanes } from '../digest/murmur128.ts';
 import type { Reply } from '../contract/operation.ts';
@@ -11,7 +11,10 @@ import { ReplyBytes } from '../digest/reply-bytes.ts';
 import { SetDigest } from '../digest/set-digest.ts';
 import { type SessionFields, SessionHasher } from '../digest/state-hash.ts';
 
-/** The hashing state of a session or reply. It is kept in the object itself; a map would cost as much as hashing. */
+/**
+ * The hashing state of a session or a stored reply. The state is kept on the object itself, because looking it up in a
+ * map would cost as much as hashing.
+ */
 interface Member {
   /** This item's hash as it was added to the digest; null if the item is not in the digest. */
   hash: Lanes | null;
@@ -21,7 +24,7 @@ interface Member {
 
 export type SessionMember = SessionFields & Member;
 
-/** A stored reply. `reply` is null if `resolve` has decided that the request never takes effect. */
+/** A reply that a session stores. `reply` is null if the request was cancelled by a `resolve` operation. */
 export interface ReplyFields extends Member {
   readonly session: bigint;
   readonly sequence: number;
@@ -31,8 +34,9 @@ export interface ReplyFields extends Member {
 }
 
 /**
- * Maximum number of sessions and replies that wait to be hashed. Whenever the waiting lists have doubled, dropped items
- * are removed from them. If more than this many remain, all are hashed, which takes a millisecond or two.
+ * Limit for the number of sessions and replies that wait to be hashed. Each time the waiting lists double in length,
+ * items that no longer exist are removed from them. If more than this many items remain, they are all hashed, which
+ * takes a millisecond or two.
  */
 const OPEN_MAX = 2_048;
 const OPEN_BYTES_MAX = 1 << 20;
@@ -52,7 +56,7 @@ export class SessionDigest {
     return this.#sum;
   }
 
-  /** Call this for a session that is new or has changed. */
+  /** Marks a new or changed session as needing to be hashed. */
   changed(session: SessionMember): void {
     if (session.isOpen) return;
     session.isOpen = true;

@@ -1,15 +1,15 @@
 /**
- * The sessions and the replies that they keep until the client has acknowledged them; a part of the replicated state.
- * Everything is limited, by number and by size:
+ * The table of client sessions, a part of the replicated state. A session stores each reply until the client
+ * acknowledges it. The default limits are:
  *
- *   sessions                   10,000; of one caller at most as many as are free (caller-shares.ts)
- *   replies of a session       sequences up to 1,024 above the last acknowledged one
- *   bytes of a session         1 MiB while its caller has fewer bytes than are free; always at least 26 KiB
- *   bytes of all together      256 MiB, plus those 26 KiB for each session: 510 MiB
+ *   sessions                 10,000; a client may open one while it has fewer than are free (caller-shares.ts)
+ *   replies per session      sequence numbers up to 1,024 above the last acknowledged number
+ *   bytes per session        1 MiB while its client stores fewer bytes than are free; otherwise 26 KiB
+ *   bytes of all sessions    256 MiB, plus those 26 KiB for each session: 510 MiB
  *
- * When a session is full, a further request is refused before it is executed, unless it is the first one that is not
- * acknowledged. So a session may exceed the limit by two replies. Replies are always kept as a whole. Their values are
- * copied, because slices would keep the whole block of the log.
+ * A full session refuses further requests before they are executed, except for its oldest unacknowledged request.
+ * Replies are always stored whole, so a session may exceed its byte limit by two replies. The values in a reply are
+ * copied, because a slice would keep its whole buffer in memory.
  */
 import { CallerShares, type Share } from '../tables/caller-shares.ts';
 import type { Caller } from '../contract/caller.ts';
@@ -42,19 +42,20 @@ export const SESSION_LIMITS: SessionLimits = {
 };
 
 /**
- * Upper limit for a session's time to live, in milliseconds; ten times what the SDK uses. A session must survive a
- * failover and a pause of its client, but an abandoned session occupies the table for this long.
+ * Upper limit for a session's time to live, in milliseconds; ten times what the SDK uses. It is long enough for a
+ * session to survive a failover or a paused client. A higher limit would let abandoned sessions fill the table for
+ * longer.
  */
 export const SESSION_TTL_MS_MAX = 600_000;
 
 export interface Session {
-  /** The session's secret id, which only its client is told (session-operation.ts). */
+  /** The session's secret id, which is known only to the client that opened it (session-operation.ts). */
   readonly id: bigint;
   readonly number: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
   readonly acknowledgedThrough: number;
-  /** The quota record of the caller that opened the session. */
+  /** The identity and quota usage of the client that opened the session. */
   readonly owner: Readonly<Share>;
   /** Total size of the session's stored replies, in bytes. */
   readonly bytes: number;
@@ -65,7 +66,7 @@ interface NewSession extends Pick<Session, 'id' | 'number' | 'ttlMs' | 'deadline
   readonly caller: Caller;
 }
 
-/** The stored outcome of a request. `reply` is null if `resolve` has decided that the request never takes effect. */
+/** The stored outcome of a request. `reply` is null if the request was cancelled by a `resolve` operation. */
 export interface Answered {
   readonly reply: Reply | null;
 }
@@ -95,7 +96,7 @@ export class SessionTable {
   readonly #rows = new Map<bigint, Row>();
   readonly captured: CapturedRows<Row, TableRows['sessions']> = new CapturedRows(this.#rows, rowsOf);
   readonly shares: CallerShares;
-  /** Sessions by their number. */
+  /** Sessions by their public number. `#rows` has the same sessions by their secret id. */
   readonly #numbered = new Map<bigint, Row>();
   readonly #order = new OrderedIds();
   readonly #deadlines = new Deadlines();
@@ -128,12 +129,12 @@ export class SessionTable {
     return this.#last;
   }
 
-  /** Returns the session with this number. */
+  /** Returns the session with this public number (as opposed to its secret id); null if there is none. */
   numbered(number: bigint): Session | null {
     return this.#numbered.get(number) ?? null;
   }
 
-  /** Adds a session. Its id and its number must not be in use. */
+  /** Adds a session. Neither its secret id nor its public number may be in use. */
   open({ id, number, ttlMs, deadlineMs, caller }: NewSession): void {
     const row: Row = {
       id,
@@ -161,7 +162,8 @@ export class SessionTable {
     if (row === undefined) return false;
     this.captured.changes(row);
     for (const kept of row.answered.values()) this.#digest.forgotten(kept);
-    // Clear the map explicitly: `EmptiedMaps` may still refer to it, which would keep the replies in memory.
+    // Clear the map of replies explicitly. `EmptiedMaps` may still refer to the map, and would keep the replies in
+    // memory.
     row.answered.clear();
     this.#digest.closed(row);
     this.#countBytes(row, -row.bytes);
@@ -183,13 +185,13 @@ export class SessionTable {
     this.#digest.changed(row);
   }
 
-  /** Drops the replies up to this sequence. */
+  /** Drops the session's stored replies up to and including the sequence number `through`. */
   acknowledge(id: bigint, through: number): void {
     const row = this.#find(id);
     if (row === undefined || through <= row.acknowledgedThrough) return;
     this.captured.changes(row);
-    // No reply is stored more than `unacknowledgedMax` above the last acknowledgement, so stop there even if `through`
-    // is far ahead.
+    // Bound the loop even if `through` is far ahead: a session stores no reply more than `unacknowledgedMax` above its
+    // last acknowledged sequence number.
     const last = Math.min(through, row.acknowledgedThrough + this.#limits.unacknowledgedMax);
     for (let sequence = row.acknowledgedThrough + 1; sequence <= last; sequence += 1) {
       this.#forget(row, sequence);
@@ -204,12 +206,12 @@ export class SessionTable {
     return sequence <= through + this.#limits.unacknowledgedMax;
   }
 
-  /** Whether the session may store a reply for `sequence`. `weight` is the caller's quota weight. */
+  /** Whether the session's limits allow storing a reply for `sequence`. `weight` multiplies the client's byte quota. */
   hasRoom(id: bigint, sequence: number, weight: number): boolean {
     const row = this.#find(id);
     if (row === undefined || !this.isWithin(id, sequence)) return false;
-    // Always admit the oldest unacknowledged sequence. Acknowledgements are cumulative, so until this request has its
-    // reply, the client cannot acknowledge later replies to make room.
+    // Always admit the oldest unacknowledged request. Acknowledgements are cumulative, so the client needs this reply
+    // before it can acknowledge later replies and free their space.
     if (sequence === row.acknowledgedThrough + 1) return true;
     const { sessionsMax, sessionBytesMax, allBytesMax } = this.#limits;
     const isWithinShare = row.owner.bytes < weight * (allBytesMax - this.#allBytes);
@@ -229,7 +231,7 @@ export class SessionTable {
     this.#digest.kept(kept);
   }
 
-  /** Returns at most `max` session numbers above `after`, in order. */
+  /** Returns at most `max` public session numbers greater than `after`, in ascending order. */
   numbersAfter(after: bigint | null, max: number): bigint[] {
     return this.#order.after(after, max);
   }
@@ -259,7 +261,7 @@ export class SessionTable {
     if (reply?.type === 'put' && reply.previous === null) return PLAIN_PUT_BYTES;
     const previous = reply?.type === 'delete' ? reply.previous : [];
     this.#replyBytes.write(reply?.type === 'delete' ? { ...reply, previous: [] } : reply);
-    // Compute the size of deleted records from their lengths: encoding a hundred thousand would take half a second.
+    // Add up the sizes of the deleted records without encoding them: encoding 100,000 records takes half a second.
     return previous.reduce(
       (bytes, { key, value }) => bytes + EMPTY_RECORD_BYTES + key.length + value.length,
       this.#replyBytes.length,

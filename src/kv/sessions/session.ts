@@ -20,8 +20,9 @@ import { type Session, SESSION_TTL_MS_MAX, type SessionTable } from './session-t
 type SessionState = StateWith<{ readonly sessions: SessionTable }>;
 
 /**
- * Deduplicates a request of a session. Returns the stored reply if the request was executed before, or a failure if the
- * session refuses it. Null means that the caller must execute the request and store its reply.
+ * Deduplicates a request that belongs to a session. Returns the stored reply if the request was executed before, or a
+ * failure if the session refuses the request. Returns null if the request is new: it must then be executed, and its
+ * reply stored.
  */
 export function answeredBefore(state: SessionState, request: Request): Reply | null {
   const { session: id, sequence } = request;
@@ -41,7 +42,7 @@ export function answeredBefore(state: SessionState, request: Request): Reply | n
   return null;
 }
 
-/** Returns the session with this id, or a failure if it does not exist or belongs to another caller. */
+/** Returns the session with this id, or a failure if the session does not exist or belongs to another client. */
 function ownSession({ tables, caller, isConfined }: SessionState, id: bigint): Session | SessionFailure {
   const session = tables.sessions.find(id);
   if (session === null) return { code: 'SESSION_EXPIRED' };
@@ -88,15 +89,15 @@ function open(state: SessionState, wantedMs: number, secret: bigint): Reply {
     sessions.numbered(made) !== null || sessions.find(made ^ secret) !== null || made === secret;
   const number = state.madeId(isTaken);
   const id = number ^ secret;
-  // Cap the time to live as a safeguard; the leader already refuses longer times before they enter the log.
+  // Cap the time to live. This is only a safeguard: the leader refuses longer times before they enter the log.
   const ttlMs = Math.min(wantedMs, SESSION_TTL_MS_MAX);
   sessions.open({ id, number, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, caller: state.caller });
   return { type: 'sessionOpen', revision: state.revision, session: id };
 }
 
 /**
- * Closes a session by its secret id or its public number. Any client can list the numbers, so closing by number
- * requires exactly the caller that opened the session, even for a caller that is identified by its address.
+ * Closes a session by its secret id or its public number. Any client can list the numbers, so closing by number is
+ * stricter: the client's identity must exactly equal the owner's, even if that identity is just an IP address.
  */
 function close(state: SessionState, idOrNumber: bigint): Reply {
   const { sessions } = state.tables;
@@ -111,8 +112,8 @@ function close(state: SessionState, idOrNumber: bigint): Reply {
 }
 
 /**
- * Extends a session and returns its time to live in milliseconds; 0 if the caller has no such session. This also works
- * after the deadline, as long as no `sessionExpire` has ended the session.
+ * Renews a session and returns its time to live in milliseconds; 0 if this client has no such session. Renewal works
+ * even after the deadline, as long as no `sessionExpire` has removed the session.
  */
 function renew(state: SessionState, id: bigint): number {
   const session = ownSession(state, id);
@@ -121,7 +122,7 @@ function renew(state: SessionState, id: bigint): number {
   return session.ttlMs;
 }
 
-/** Ends the expired sessions among `ids`. Skips sessions that were renewed after the leader proposed the expiry. */
+/** Removes the expired sessions among `ids`. Skips sessions that were renewed after the leader proposed the expiry. */
 function expire(state: SessionState, ids: readonly bigint[], term: number): bigint[] {
   if (term !== state.term) return [];
   const { sessions } = state.tables;
@@ -141,8 +142,8 @@ function resolve(state: SessionState, id: bigint, sequence: number): Reply {
   }
   const answered = session.answered.get(sequence);
   if (answered === undefined) {
-    // Store a null reply, so that the request is refused if it arrives later. Check only the sequence window, not the
-    // byte limits: a null reply is small, and the client will acknowledge it soon.
+    // The request was not applied, so cancel it: a stored null reply makes the session refuse the request if it arrives
+    // later. The byte limits are not checked, because a null reply is small and will be acknowledged soon.
     if (!sessions.isWithin(id, sequence)) {
       return refuse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }
@@ -163,7 +164,7 @@ export function answerSessionQuery(
   { pageRecordsMax }: PageLimits,
 ): SessionResult {
   const max = limit === 0 ? pageRecordsMax : Math.min(limit, pageRecordsMax);
-  // Fetch one number more than the page holds, to find out whether the list continues.
+  // Fetch one session more than the page holds, to find out whether the list continues.
   const numbers = sessions.numbersAfter(after, max + 1);
   const found = numbers.slice(0, max).map((number) => sessions.numbered(number));
   const infos = found.filter((session) => session !== null).map((session) => infoOf(session, clusterTimeMs));

@@ -1,6 +1,7 @@
 /**
- * Captures the state of one moment for a snapshot. The capture itself takes next to no time. The rows are then read in
- * small steps while entries are applied; until then, old versions of what changes are kept.
+ * Provides a point-in-time view of the state for writing a snapshot. Creating the view is almost free. Its rows are
+ * then read in small steps, while new log entries are applied. If an entry changes data that was not read yet, the old
+ * version is kept for the view.
  */
 import { invariant } from '../contract/assert.ts';
 import { CapturedPast } from './captured-past.ts';
@@ -15,21 +16,24 @@ export interface StateCapture {
   readonly clusterTimeMs: number;
   readonly revision: Revision;
   readonly floor: Revision;
-  /** The digest of the captured state, and of the state that is built from its rows. */
+  /** The hash of the captured state. A state that is restored from the snapshot's rows has the same hash. */
   readonly digest: string;
   /**
-   * Yields every row once, in pages that may be empty. Entries may be applied between two pages. `costMax` limits the
-   * work per page, as `RowPage` counts it; with the default a page takes less than half a millisecond.
+   * Yields all rows of the snapshot in pages; a page may be empty. Log entries may be applied between two pages.
+   * `costMax` limits the work per page (see `RowPage`). With the default, a page takes less than half a millisecond.
    */
   pages(costMax?: number): IterableIterator<readonly StateRow[]>;
-  /** Ends the capture and must always be called. Until then, history that the capture has not read cannot be freed. */
+  /** Closes this view of the state. Always call it: an open view keeps its unread history from being freed. */
   release(): void;
 }
 
-/** Number of steps of a partly executed entry that take about as long as producing one page of rows. */
+/**
+ * Before `pages` can read more rows, it must finish any partly applied log entry. It runs this many steps of that entry
+ * at a time, which takes about as long as producing one page of snapshot rows.
+ */
 const STEPS_PER_PAGE = 256;
 
-/** The pages of rows of each table. Tables are captured in the order in which they must be restored. */
+/** The snapshot rows of each table, in pages. The tables are read in the order in which they must be restored. */
 type CapturedTables = { readonly [K in keyof Tables]: Iterable<readonly TableRows[K][]> };
 
 export class Capture implements StateCapture {
@@ -41,7 +45,7 @@ export class Capture implements StateCapture {
   readonly #tables: Tables;
   readonly #unfinished: Unfinished;
   readonly #past: CapturedPast;
-  /** A copy of all fences, made when the capture begins. There are too few fences to need copy-on-write. */
+  /** A copy of all fenced prefixes, made when the snapshot begins. The table is small, so it needs no copy-on-write. */
   readonly #fences: readonly TableRows['fences'][];
   #isGiven = false;
   #isReleased = false;

@@ -1,10 +1,12 @@
 /**
- * Reads records and history as they were when a snapshot began, while both keep changing: first the records just before
- * the oldest readable revision, then the events since. History is held meanwhile, so that every old record can be
- * found. An event may be freed once it was returned, because its result is stored in the key's next event.
+ * Reads records and history as they were when a snapshot began, although both keep changing. It first yields the
+ * records as they were just before the oldest readable revision, and then all history events from that revision on.
  *
- *   floor F    events of F … present | events since
- *              start   given ▲       | boundary
+ * The events that are not yielded yet are protected from being freed, so that every old record can be found. An event
+ * that was yielded may be freed: later events never need the old record that it stores.
+ *
+ *   ── yielded ── │ ── not yet yielded ── │ ── appended after the snapshot began ──
+ *   #start                                #boundary
  */
 import { EventChains } from '../history/event-chains.ts';
 import type { EventNumber } from '../history/event-ring.ts';
@@ -15,7 +17,7 @@ import type { RecordTable } from '../records/record-table.ts';
 import { RowPage } from '../tables/row-page.ts';
 import type { TableRows } from '../contract/state-row.ts';
 
-/** Keys that are taken from the ordered lists at a time. */
+/** Number of keys that are fetched at a time from the sorted lists of current and of deleted keys. */
 const PAGE_KEYS = 256;
 
 export class CapturedPast {
@@ -37,7 +39,7 @@ export class CapturedPast {
     history.hold(this.#start, this.#chains);
   }
 
-  /** Yields, in key order and in pages, the records as they were just before the oldest readable revision. */
+  /** Yields the records as they were just before the oldest readable revision, in key order and in pages. */
   *records(costMax: number): Generator<readonly TableRows['records'][]> {
     yield* this.#chains.link();
     // If history was never compacted, no records are needed: replaying its events rebuilds them all.
@@ -58,7 +60,10 @@ export class CapturedPast {
     yield page.take();
   }
 
-  /** Returns the next keys from `start` on, both current and deleted. They include every key of the captured state. */
+  /**
+   * Returns the next batch of keys from `start` on. Deleted keys are included, because they may have existed at the
+   * revision that the snapshot reads.
+   */
   #keysFrom(start: string): string[] {
     const range = { start, end: null };
     const present = this.#records.keys(range, false, PAGE_KEYS);
@@ -66,7 +71,9 @@ export class CapturedPast {
     return gone.length === 0 ? present : [...present, ...gone].toSorted().slice(0, PAGE_KEYS);
   }
 
-  /** Returns the key's record as it was before the first captured event; null if the key did not exist then. */
+  /**
+   * Returns the key's record as it was just before the snapshot's oldest history event; null if it did not exist then.
+   */
   #recordBefore(text: string): KvRecord | null {
     const key = textBytes(text);
     const last = this.#records.lastEventBefore(this.#boundary, text);

@@ -1,21 +1,25 @@
 /**
  * Prepares the state of a cluster that is restored from a backup. The old cluster may have kept running after the
- * backup, and none of its revisions or ids may reappear with another meaning. So both counters skip ahead, further than
- * the old cluster can have got:
+ * backup was taken, and the new cluster must not reuse any of its revisions or ids. So the revision and the log index,
+ * from which lease and session ids are derived, both jump far ahead:
  *
- *   revisions   by 10^12    four months of 100,000 changes a second; 9,000 restores, each of the one before
- *   entries     by 10^10    ids of leases and sessions are made of them; four months of 1,000 a second; 800 restores
+ *   counter     jump     equivalent to                               successive restores before it overflows
+ *   revision    10^12    four months of 100,000 changes per second   9,000
+ *   log index   10^10    four months of 1,000 entries per second     800
  *
- * Records keep their revisions. History begins here, because older revisions are incomplete. Leases get their full time
- * again, so that their holders can find the new cluster. Sessions end, since the outcome of writes in the old cluster
- * is unknown here.
+ * Records keep their revisions. All history is compacted, because the changes made after the backup are missing. Leases
+ * get their full time to live again, so that their holders have time to find the new cluster. Sessions are closed,
+ * because the outcome of their writes in the old cluster is unknown.
  */
 import { invariant } from '../contract/assert.ts';
 import type { State } from './state.ts';
 
 export const REVISIONS_SKIPPED = 1_000_000_000_000;
 export const ENTRIES_SKIPPED = 10_000_000_000;
-/** Limit for log indexes: generated ids have 63 bits, of which 20 are not available for the index (`State.madeId`). */
+/**
+ * Upper limit for log indexes. A generated lease or session id has 63 bits: 43 for the log index, and 20 for the
+ * request's position in its entry (`State.madeId`).
+ */
 const INDEX_MAX = 2 ** 43;
 
 export function beginNewCluster(state: State): void {

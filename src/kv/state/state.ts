@@ -1,6 +1,6 @@
 /**
- * Everything that is replicated: the tables and a few numbers. This list is the only place to add a table. Digest and
- * snapshots are made from it.
+ * The whole replicated state: the tables, plus a few numbers such as the revision. To add a table, add it to `Tables`
+ * below; the state's hash and its snapshots are derived from that interface.
  */
 import { invariant } from '../contract/assert.ts';
 import { ALL_IN_MEMORY, type StateMemory } from '../rows/cold-blocks.ts';
@@ -25,18 +25,20 @@ export interface Tables {
   readonly fences: FenceTable;
 }
 
-/** Common to all tables. */
+/** What every table provides: a hash of its content. */
 interface Table {
   readonly digest: SetDigest;
 }
 
 export class State extends Progress {
   readonly tables: Tables;
-  /** Stores the bytes of all values. Which of them are in memory or on disk differs between nodes. */
+  /** Stores the bytes of all values, in memory or on disk. The placement of a value may differ between nodes. */
   readonly values: ValueBlocks;
   /** Records when revisions were reached, so that a leader can compact history by age. Not replicated. */
   readonly times = new RevisionTimes();
-  /** The unexecuted part of the last entry. It is finished before the next entry and before the state is read. */
+  /**
+   * The remaining work of a partly applied log entry. Finish it before applying the next entry or reading the state.
+   */
   readonly unfinished = new Unfinished();
 
   constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: StateMemory = ALL_IN_MEMORY) {
@@ -50,7 +52,10 @@ export class State extends Progress {
     this.times.passed(this.clusterTimeMs, this.revision);
   }
 
-  /** Returns the tables and the revision that reads need. `wanted` is how much of each value they return. */
+  /**
+   * Returns the parts of the state that reads need. `wanted` says whether the reads return the bytes of values, only
+   * their lengths, or neither.
+   */
   view(wanted: ValueWanted = 'value'): Past {
     const { records, history } = this.tables;
     return { records, history, revision: this.revision, wanted };
@@ -67,7 +72,10 @@ export class State extends Progress {
     this.takeBackRevision();
   }
 
-  /** Returns the hash of the state. It omits the applied index, so entries that change nothing keep the digest. */
+  /**
+   * Returns the hash of the state: all tables, the revision, the replicated clock and the oldest readable revision. The
+   * applied index is left out, so a no-op entry does not change the hash.
+   */
   digest(): string {
     const all = new SetDigest();
     const tables: readonly Table[] = Object.values(this.tables);

@@ -1,29 +1,31 @@
 /**
- * Limits the rows that one caller has in a table that all callers share. A caller may add a row while it has fewer rows
- * than are free, or fewer than `weight` times as many:
+ * Enforces quotas in a table that all callers (client identities) share, such as the table of leases. A caller may add
+ * a row only while it has fewer rows than the table has free. If several callers take all they can at the same time,
+ * the table is divided like this:
  *
- *   callers that take all they can     each gets     free for the next caller
- *   1                                  1/2           1/2
- *   2                                  1/3           1/3
- *   n                                  1/(n + 1)     1/(n + 1)
+ *   callers     each gets     left free
+ *   1           1/2           1/2
+ *   2           1/3           1/3
+ *   n           1/(n + 1)     1/(n + 1)
  *
- * So one caller never fills the table, and a single caller can use half of it. A caller with weight n gets as much as n
- * callers together, which is n/(n + 1). The weight comes with the request, because it must be the same on every node
- * (dynamic thresholds: Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
- * The numbers hold for callers that grow together; one that comes later gets half of what is free then.
+ * So one caller cannot fill the table, and a caller that arrives later still gets half of the free rows (Choudhury and
+ * Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
+ *
+ * A caller with weight n may have n times as many rows as are free, so it gets as much as n callers together. The
+ * weight is part of the request, because it must be the same on every node.
  */
 import type { Caller } from '../contract/caller.ts';
 import type { Lanes } from '../digest/murmur128.ts';
 import type { QuotaFailure } from '../contract/operation.ts';
 import { hashCaller } from '../digest/state-hash.ts';
 
-/** The quota record of one caller in one table: how much the caller uses. Each of its rows refers to this record. */
+/** The quota usage of one client identity in one table. Every row that the client owns refers to this object. */
 export interface Share {
   readonly caller: Caller;
-  /** Hash of the caller's name, for the digest of each row. */
+  /** Hash of the client's identity. It goes into the hash of every row that the client owns. */
   readonly hash: Lanes;
   rows: number;
-  /** Bytes stored by the caller's rows. Only the session table counts them, for stored replies. */
+  /** Total size of the replies that this client's sessions store. Always 0 in the tables of leases and fences. */
   bytes: number;
 }
 
@@ -31,7 +33,7 @@ export interface Share {
 export interface TableUse {
   readonly count: number;
   readonly max: number;
-  /** The caller with the most rows; null while the table is empty. */
+  /** The client identity that owns the most rows; null while the table is empty. */
   readonly largest: { readonly caller: Caller; readonly count: number } | null;
 }
 
@@ -45,8 +47,8 @@ export class CallerShares {
   }
 
   /**
-   * Returns the failure if the caller may not add a row, and null if it may. Depends only on the rows in the table and
-   * the request.
+   * Returns a quota failure if the client may not add a row to the table; null if it may. The result is the same on
+   * every node, because it depends only on the table's content and the request.
    */
   refusal(
     code: QuotaFailure['code'],
@@ -57,7 +59,7 @@ export class CallerShares {
     return own < weight * free ? null : { code, caller, own, free, limit: this.#rowsMax };
   }
 
-  /** Counts a new row. Never refuses, because a snapshot is restored row by row in any order. */
+  /** Counts a new row for the client. Does not check the quota, because restoring a snapshot must accept every row. */
   add(caller: Caller): Share {
     let share = this.#shares.get(caller);
     if (share === undefined) {
@@ -69,14 +71,16 @@ export class CallerShares {
     return share;
   }
 
-  /** Counts a removed row. */
+  /** Subtracts a removed row from its owner's quota usage. */
   remove(share: Share): void {
     share.rows -= 1;
     this.#rows -= 1;
     if (share.rows === 0) this.#shares.delete(share.caller);
   }
 
-  /** How full the table is, and which caller has the most rows. Takes time proportional to the number of callers. */
+  /**
+   * How full the table is, and which client owns the most rows. Reading it is O(n) in the number of client identities.
+   */
   get use(): TableUse {
     let largest: TableUse['largest'] = null;
     for (const { caller, rows } of this.#shares.values()) {

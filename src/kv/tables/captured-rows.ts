@@ -1,19 +1,22 @@
 /**
- * Returns the rows of a table as they were when a snapshot began, while the table changes. Code that is about to change
- * or remove a row has to call `changes` first:
+ * A copy-on-write view of a table for a snapshot. It yields the rows as they were when the snapshot began, although the
+ * table keeps changing. Code that is about to change or remove a row must call `changes` first.
  *
- *   a row that                                 is returned
- *   has not changed                            when its turn comes
- *   is changed or removed before that          as it was: it is copied first, and returned after the others
- *   was added since                            never
+ *   since the snapshot began, the row was      it is yielded
+ *   not changed                                when the iteration reaches it
+ *   changed or removed before it was reached   at the end, from a copy made before the change
+ *   added                                      never
  *
- * So the beginning of a snapshot takes no time. Copying 100,000 leases would block the node for 20 ms, and the replies
- * of 10,000 sessions, 200 each, for 45 ms.
+ * So beginning a snapshot takes no time. Copying the table instead would block the node for 20 ms with 100,000 leases,
+ * and for 45 ms with 10,000 sessions of 200 replies each.
  */
 import { RowPage } from './row-page.ts';
 
 export interface Capturable {
-  /** The number of the last capture that has taken this row, or that began before the row was added. */
+  /**
+   * A snapshot's serial number. If it equals the number of the snapshot in progress, that snapshot skips this row: the
+   * row was either copied already, or added after the snapshot began.
+   */
   capture: number;
 }
 
@@ -30,7 +33,9 @@ export class CapturedRows<Row extends Capturable, Told> {
     this.#told = told;
   }
 
-  /** The number of the latest capture. A new row must store it, so that a capture in progress skips that row. */
+  /**
+   * The serial number of the latest snapshot. A new row must store it, so that a snapshot in progress skips the row.
+   */
   get capture(): number {
     return this.#capture;
   }
@@ -45,7 +50,7 @@ export class CapturedRows<Row extends Capturable, Told> {
     this.#aside = [];
   }
 
-  /** Call this before changing or removing a row. */
+  /** Call this before changing or removing a row. It copies the row if a snapshot in progress has not read it yet. */
   changes(row: Row): void {
     if (this.#isOpen && row.capture !== this.#capture) this.#aside.push(this.#take(row));
   }
@@ -58,7 +63,8 @@ export class CapturedRows<Row extends Capturable, Told> {
   /** Yields the captured rows in pages, which may be empty. Call it once, between `begin` and `end`. */
   *pages(costMax: number): Generator<readonly Told[]> {
     const page = new RowPage<Told>(costMax);
-    // The table may change while this generator is paused. A Map iterator skips removed rows and visits new rows last.
+    // The table may change while this generator is paused. That is safe, because a Map iterator skips removed rows and
+    // visits new rows last.
     for (const row of this.#table.values()) {
       if (row.capture === this.#capture) page.add(null);
       else for (const told of this.#take(row)) page.add(told);

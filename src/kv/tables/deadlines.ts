@@ -1,7 +1,7 @@
 /**
- * Finds the next deadline: a binary min-heap ordered by (deadline, id). When a deadline changes, the stale entry stays
- * in the heap and is skipped when it reaches the top. The heap is rebuilt when over half of its entries are stale. So a
- * renewal, the most frequent change, costs one push.
+ * Tracks which lease or session expires next, in a binary min-heap ordered by (deadline, id). When a deadline changes,
+ * the stale entry stays in the heap and is skipped when it reaches the top. So a renewal, the most frequent change,
+ * costs only one push. The heap is rebuilt when over half of its entries are stale.
  */
 import { invariant } from '../contract/assert.ts';
 
@@ -13,7 +13,7 @@ interface Entry {
 const SWEPT_AT_LEAST = 64;
 
 export class Deadlines {
-  /** The children of the entry at i are at 2i + 1 and 2i + 2, and neither is before it. */
+  /** A binary min-heap: the entry at index i sorts no later than its children at 2i + 1 and 2i + 2. */
   #heap: Entry[] = [];
   readonly #deadlineOf = new Map<bigint, number>();
 
@@ -32,7 +32,7 @@ export class Deadlines {
     this.#deadlineOf.delete(id);
   }
 
-  /** Returns the id with the earliest deadline, the smallest id in a tie; null if there are no deadlines. */
+  /** Returns the id with the earliest deadline; null if there are no deadlines. Ties go to the smallest id. */
   first(): bigint | null {
     for (;;) {
       const entry = this.#heap[0];
@@ -42,7 +42,9 @@ export class Deadlines {
     }
   }
 
-  /** Returns the ids whose deadline has passed, earliest first, while `takes` accepts them. */
+  /**
+   * Returns the ids whose deadline has passed, earliest first. Stops at the first id for which `takes` returns false.
+   */
   due(timeMs: number, takes: (id: bigint) => boolean): bigint[] {
     const found = new Map<bigint, Entry>();
     for (;;) {
@@ -80,7 +82,7 @@ export class Deadlines {
     this.#heap[at] = entry;
   }
 
-  /** Removes the first entry, which must exist. */
+  /** Removes the top entry of the heap. */
   #pop(): void {
     const entry = this.#heap.pop();
     const { length } = this.#heap;

@@ -1,7 +1,7 @@
 /**
- * Limits the memory that nearly empty `SequenceMap`s keep. Some of them will be full again in a moment and need it.
- * Thousands of others may never be. So the maps that were emptied last keep their memory, and the oldest release theirs
- * when the total is too large.
+ * Limits the total memory that nearly empty `SequenceMap`s retain. A map that will soon be refilled should keep its
+ * large table, but thousands of idle maps should not. So the most recently emptied maps keep their tables. When the
+ * total exceeds a limit, the maps that were emptied longest ago are shrunk.
  */
 interface Emptied {
   /** Asks the map to shrink its table to the size that its current entries need. */
@@ -14,8 +14,8 @@ interface Kept {
 }
 
 /**
- * Limit for the slots of all nearly empty maps together, about 8 MiB. That is 256 maps that once had 1,024 entries, or
- * 2,000 maps that had a hundred.
+ * Limit for the total number of slots in all nearly empty maps, about 8 MiB. It is enough for 256 maps that once held
+ * 1,024 entries, or for 2,000 maps that once held 100.
  */
 const PLACES_MAX = 512 * 1024;
 

@@ -1,11 +1,12 @@
 /**
- * A hash table from keys to row or event numbers. It stores no keys: a callback returns the key of a number.
+ * A hash table that maps keys to numbers, such as row numbers or history event numbers. It does not store the keys
+ * themselves: a callback returns the key for a stored number. Each slot is two cells of an Int32Array:
  *
- *   part 7    hash, number │      │ hash, number │ hash, number │      │ …      two cells a place, half of them free
+ *   │ hash, number │ (free) │ hash, number │ hash, number │ (free) │ …
  *
- * A lookup touches half as much memory as one in a Map, and the garbage collector has no objects to examine. With a
- * million keys, a lookup takes 0.5 µs instead of 0.9 and a new key 1.0 instead of 1.9. There are 256 parts, so that
- * growing one takes 0.1 ms with a million keys.
+ * Compared with a Map, a lookup touches half as much memory, and the garbage collector has no objects to examine. With
+ * a million keys, a lookup takes 0.5 µs instead of 0.9 µs, and an insert 1.0 µs instead of 1.9 µs. The table is split
+ * into 256 parts that grow independently, so a resize takes only 0.1 ms with a million keys.
  */
 import { invariant } from '../contract/assert.ts';
 
@@ -19,17 +20,17 @@ const FULL = 0.6;
 /** A part of the hash table halves its slots when its load factor falls below this value. */
 const SPARSE = 0.15;
 
-/** The highest number that can be stored. */
+/** The highest number that the hash table can store for a key. */
 export const ITEM_MAX: number = 2 ** 32 - 2;
 
-/** Returns the key that belongs to a row or event number. */
+/** A callback that returns the key for a number stored in the hash table. */
 export type TextOf = (item: number) => string;
 
 export class KeyDirectory {
   readonly #seed: number;
   readonly #parts: readonly Part[];
 
-  /** `seed`: 32 bits. Clients must not be able to guess it, or they could choose keys that collide. */
+  /** `seed` is the 32-bit hash seed. Clients must not be able to guess it, or they could choose keys that collide. */
   constructor(seed: number, textOf: TextOf) {
     this.#seed = seed;
     this.#parts = Array.from({ length: 1 << PARTS_BITS }, () => new Part(textOf));
@@ -40,7 +41,10 @@ export class KeyDirectory {
     return this.#part(hash).find(hash, text);
   }
 
-  /** Adds a key, which must be absent. `item` is 0 to `ITEM_MAX`; `textOf(item)` must return the key until deletion. */
+  /**
+   * Maps the key `text`, which must be absent, to the number `item` (0 to `ITEM_MAX`). `textOf(item)` must return this
+   * key for as long as the key is in the table.
+   */
   add(text: string, item: number): void {
     invariant(item >= 0 && item <= ITEM_MAX, 'a number that stands under a key has a place');
     const hash = hashOf(text, this.#seed);
@@ -130,7 +134,7 @@ class Part {
   }
 }
 
-/** Returns a slot's number as an unsigned integer: the added number plus one, or `FREE`. */
+/** Returns the number stored in the slot at offset `at`. Numbers are stored plus one; 0 (`FREE`) is an empty slot. */
 function itemAt(cells: Int32Array, at: number): number {
   return (cells[at + 1] ?? FREE) >>> 0;
 }
@@ -151,7 +155,7 @@ function next(cells: Int32Array, at: number): number {
   return (at + CELLS) & (cells.length - 1);
 }
 
-/** One-at-a-time hash (Jenkins, 1997) as a signed 32-bit number. No answer depends on it. */
+/** Jenkins's one-at-a-time hash (1997), as a signed 32-bit number. It only selects slots, so no reply depends on it. */
 function hashOf(text: string, seed: number): number {
   let hash = seed | 0;
   for (let at = 0; at < text.length; at++) {

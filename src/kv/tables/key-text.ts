@@ -1,10 +1,10 @@
 /**
- * Keys as strings in memory: one character for each byte (Latin-1). Maps compare strings by value, and strings sort in
- * the order of their bytes. Keys that are not UTF-8 work like any other.
+ * Converts keys to and from their in-memory form: a string with one character per byte (Latin-1). Unlike byte arrays,
+ * strings work as Map keys and can be compared with `<`, in byte order. Keys need not be valid UTF-8.
  */
 import type { Bytes, KeyRange } from '../contract/operation.ts';
 
-/** [start, end) of keys as text. `end` null: to the last key. */
+/** The range of keys [start, end), with keys as strings. A null `end` means that the range has no upper bound. */
 export interface TextRange {
   readonly start: string;
   readonly end: string | null;
@@ -19,8 +19,8 @@ export function keyText(key: Bytes): string {
 }
 
 /**
- * Converts a key string back to bytes. Allocates an array of its own, because a slice of Buffer's shared pool would
- * retain the pool's 8 KiB for as long as the result is kept.
+ * Converts a key string back to bytes. Allocates a separate array, because a slice of Buffer's shared pool would keep
+ * the pool's whole 8 KiB alive.
  */
 export function textBytes(text: string): Bytes {
   const bytes = new Uint8Array(text.length);
@@ -28,7 +28,7 @@ export function textBytes(text: string): Bytes {
   return bytes;
 }
 
-/** Returns the next possible key. */
+/** Returns the smallest key that sorts after `text`. */
 export function after(text: string): string {
   return text + LOWEST_BYTE;
 }
@@ -44,7 +44,10 @@ export function inRange(text: string, { start, end }: TextRange): boolean {
   return text >= start && (end === null || text < end);
 }
 
-/** Whether every key in the range begins with `prefix`. The caller must know that the range's start does. */
+/**
+ * Whether every key in the range begins with `prefix`. Checks only the range's end, so the caller must already know
+ * that the range's start begins with `prefix`.
+ */
 export function liesUnder({ end }: TextRange, prefix: string): boolean {
   const behind = afterPrefix(prefix);
   return behind === null || (end !== null && end <= behind);

@@ -23,7 +23,7 @@ export class OrderedIds {
 
 const SIGN = 2n ** 63n;
 
-/** Returns eight bytes that sort like the ids, negative ones first. */
+/** Encodes an id as an 8-byte string, so that the strings sort in the numeric order of the signed ids. */
 function idText(id: bigint): string {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigUint64(0, id + SIGN);

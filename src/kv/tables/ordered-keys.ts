@@ -1,17 +1,17 @@
 /**
- * The keys in order, as a list of sorted chunks. It only changes when a key is created or deleted, so overwriting a key
- * costs nothing here.
+ * A sorted set of keys, stored as a list of sorted chunks. The set changes only when a key is created or deleted, so
+ * overwriting a key's value costs nothing here.
  *
  *   n keys, chunks of at most C = 512        cost                            n = 10^6     n = 10^8
- *   insert, remove   find chunk, find place  log2 n compares                 20           27
- *                    shift within the chunk  C/2 places at most, a memmove   256          256
- *                    split the list          n/C places every C/2 inserts    8 a key      763 a key
+ *   insert, remove   binary search           log2 n comparisons              20           27
+ *                    shift within the chunk  about C/2 slots, a memmove      256          256
+ *                    split a chunk           n/C slots every C/2 inserts     8 per key    763 per key
  *   keys(max)        seek, then copy         log2 n + max
  *   count            whole chunks at a time  log2 n + n/C                    2,000        200,000 (0.3 ms)
- *   removeRange      k keys, whole chunks    log2 n + n/C
+ *   removeRange      whole chunks at a time  log2 n + n/C
  *
- * Invariants: no chunk is empty or longer than C; all keys of a chunk are before all keys of the next; two neighbours
- * together have more than C/2 keys, so that there are never more than 4 n/C + 1 chunks.
+ * Invariants: no chunk is empty or longer than C. All keys of a chunk sort before all keys of the next chunk. Two
+ * adjacent chunks together have more than C/2 keys, so there are at most 4 n/C + 1 chunks.
  */
 import { invariant } from '../contract/assert.ts';
 import type { TextRange } from './key-text.ts';
@@ -46,7 +46,7 @@ export class OrderedKeys {
 
   insert(key: string): void {
     const last = this.#chunks.at(-1);
-    // Keys are often created in order, which needs no search.
+    // Fast path: keys are often created in ascending order, and appending needs no search.
     if (last === undefined || (last.at(-1) ?? '') < key) this.#append(last, key);
     else this.#insertInto(this.#chunkFor(key), key);
     this.#size += 1;
@@ -94,7 +94,7 @@ export class OrderedKeys {
     return count;
   }
 
-  /** Returns all keys of the range in order. No key may be created or deleted meanwhile. */
+  /** Yields all keys of the range in order. No key may be inserted or removed during the iteration. */
   *each(range: TextRange): Generator<string, void> {
     const { from, to } = this.#span(range);
     for (let number = from.chunk; number <= to.chunk; number++) {
@@ -118,7 +118,7 @@ export class OrderedKeys {
     return keys;
   }
 
-  /** Returns the last `max` keys of the range, the last one first. */
+  /** Returns the last `max` keys of the range, in descending order. */
   keysReversed(range: TextRange, max: number): string[] {
     const { from, to } = this.#span(range);
     const keys: string[] = [];
@@ -139,7 +139,7 @@ export class OrderedKeys {
     return { from, to: end <= start ? from : this.#placeOf(end) };
   }
 
-  /** Returns the cursor just before the first key that is not below `key`. */
+  /** Returns the cursor just before the first key that is greater than or equal to `key`. */
   #placeOf(key: string): Place {
     const number = this.#chunkFor(key);
     const chunk = this.#chunks[number] ?? [];
@@ -147,7 +147,7 @@ export class OrderedKeys {
     return at < chunk.length || chunk.length === 0 ? { chunk: number, at } : { chunk: number + 1, at: 0 };
   }
 
-  /** Returns the last chunk whose first key is not above `key`, or the first chunk. */
+  /** Returns the index of the chunk that `key` belongs in: the last chunk whose first key is at most `key`, or 0. */
   #chunkFor(key: string): number {
     let low = 0;
     let high = this.#chunks.length;
@@ -169,8 +169,8 @@ export class OrderedKeys {
   }
 
   /**
-   * Joins neighbouring chunks that are small together. Call it when chunk `number` or the next one has shrunk. From
-   * right to left, so that each pair is checked once.
+   * Merges adjacent chunks around chunk `number` if together they fill at most half a chunk. Call it after that chunk
+   * or the next one has shrunk. The loop runs from right to left, so that each pair is checked once.
    */
   #joinAround(number: number): void {
     for (let left = number + 1; left >= Math.max(0, number - 1); left--) {
@@ -183,7 +183,7 @@ export class OrderedKeys {
   }
 }
 
-/** Returns the index of the first key in the chunk that is not below `key`. */
+/** Returns the index of the first key in the chunk that is greater than or equal to `key`. */
 function lowerBound(chunk: readonly string[], key: string): number {
   let low = 0;
   let high = chunk.length;

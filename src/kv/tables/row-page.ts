@@ -2,8 +2,8 @@
 import type { Bytes } from '../contract/operation.ts';
 
 /**
- * Default work limit for one page: the number of rows examined, at up to 2 µs each. Every 512 bytes of a value count as
- * one more row.
+ * Default work limit for one page of a snapshot, as a number of rows examined (up to 2 µs each). Every 512 bytes of a
+ * value count as one more row.
  */
 export const STEP_COST: number = 128;
 const VALUE_BYTES_PER_LOOK = 512;

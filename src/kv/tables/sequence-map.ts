@@ -3,13 +3,13 @@
  *
  * A built-in Map that is constantly filled and emptied allocates one hash table after another, and each old table
  * points to its successor. Once one table is in V8's old generation, all later tables and their content count as alive
- * until the next full collection. With a Map, V8 copied a hundred times the live data, five times a second. This class
- * reuses one table:
+ * until the next full collection. With a Map, the garbage collector copied a hundred times the live data, five times a
+ * second. This class reuses one table instead, and keeps at least half of its slots free:
  *
- *   place        0     1     2     3     4     5     6     7        number modulo places, of which half are free
- *   number      24                19    20    21    22    23        27 collides with 19 and goes to `#others`
+ *   slot     0     1     2     3     4     5     6     7        the slot is the key modulo the number of slots
+ *   key     24                      20    21    22              28 would collide with 20 and go to `#others`
  *
- * Where there is a map for each client, most of them are idle. `emptied-maps.ts` limits their memory.
+ * If there is one map per client, most of the maps are idle. `emptied-maps.ts` limits the memory of idle maps.
  */
 import type { EmptiedMaps } from './emptied-maps.ts';
 
@@ -17,7 +17,8 @@ const PLACES_MIN = 8;
 /** `EmptiedMaps` never shrinks a table below this number of slots (1 KiB). */
 const PLACES_KEPT = 64;
 /**
- * A table with more slots per entry than this is oversized. 16 slots are the 256 bytes that callers count per entry.
+ * A table counts as oversized if it has more than this many slots per entry. 16 slots take 256 bytes, which is the
+ * overhead that the session table charges for each stored reply.
  */
 const PLACES_PER_ITEM_MAX = 16;
 const FREE = -1;
@@ -29,7 +30,7 @@ export class SequenceMap<T extends object> {
   /** Overflow map for entries whose slot was taken by another key. Collisions cost time but never lose an entry. */
   readonly #others = new Map<number, T>();
   #size = 0;
-  /** The largest size since the map was last empty. */
+  /** The highest number of entries since the map was last empty. */
   #sizeMax = 0;
   readonly #emptied: EmptiedMaps | null;
   #isAmongEmptied = false;
@@ -62,7 +63,7 @@ export class SequenceMap<T extends object> {
     this.#put(number, item);
   }
 
-  /** Returns whether the number was present. */
+  /** Removes the entry with the key `number`. Returns whether the entry existed. */
   delete(number: number): boolean {
     const place = this.#placeOf(number);
     if (this.#numbers[place] === number) {
@@ -117,7 +118,10 @@ export class SequenceMap<T extends object> {
     return number & (this.#numbers.length - 1);
   }
 
-  /** Stores an entry in its slot, or in `#others` if the slot is taken or the key is already there. */
+  /**
+   * Stores an entry in its slot. Uses the overflow map `#others` if another key has the slot, or if this key is already
+   * in `#others`.
+   */
   #put(number: number, item: T): void {
     const place = this.#placeOf(number);
     const there = this.#numbers[place];
@@ -129,9 +133,7 @@ export class SequenceMap<T extends object> {
     this.#items[place] = item;
   }
 
-  /**
-   * Called when the map becomes empty. Halves the table if less than a quarter of it was used since it was last empty.
-   */
+  /** Called when the map becomes empty. Halves the table if its peak load since it was last empty was below 25 %. */
   #rest(): void {
     const places = this.#numbers.length;
     if (places > PLACES_MIN && 4 * this.#sizeMax < places) this.#makePlaces(places / 2);
@@ -139,7 +141,8 @@ export class SequenceMap<T extends object> {
   }
 
   /**
-   * Doubles the table. `EmptiedMaps` knows only the old size, so the map registers again when it is next nearly empty.
+   * Doubles the table. Also clears `#isAmongEmptied`, so that the map reports its new size to `EmptiedMaps` when it is
+   * next nearly empty.
    */
   #grow(): void {
     this.#isAmongEmptied = false;
