@@ -1,11 +1,11 @@
 /**
- * Limits and defaults on which both sides of a connection must agree, each with unit, range and reason. The settings of
- * a node are checked against the same ranges in server/config/table.ts.
+ * Limits and defaults that both sides of a connection must agree on. Each comment gives the unit and the allowed range.
+ * server/config/table.ts validates a node's settings against the same ranges.
  */
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The port of `quorate://host`. */
+/** The client port that is used if an address has none, as in `quorate://host`. */
 export const DEFAULT_CLIENT_PORT = 7400;
 
 export const DEFAULT_LIMITS = {
@@ -13,13 +13,13 @@ export const DEFAULT_LIMITS = {
   keyBytesMax: 4 * KIB,
   /** Maximum size of a value, in bytes; 1 to 8 MiB. A large value delays all later entries in the log. */
   valueBytesMax: 1 * MIB,
-  /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. Fits the largest value with its key, as in etcd. */
+  /** Maximum size of a request, in bytes; 1 KiB to 16 MiB. The default, as in etcd, fits the largest value and key. */
   requestBytesMax: 1.5 * MIB,
   /** Maximum number of records in a page of a scan; 1 to 10,000. A page is served in one turn of the event loop. */
   pageRecordsMax: 1_000,
   /** Maximum size of a page of a scan, in bytes; 1 KiB to 16 MiB. A page always has at least one record. */
   pageBytesMax: 1 * MIB,
-  /** Maximum number of client connections to one node; 1 to 100,000. The limit for open files applies too. */
+  /** Maximum number of client connections to one node; 1 to 100,000. The OS limit for open files also applies. */
   connectionsMax: 10_000,
   /**
    * Maximum number of requests in flight on one connection; 1 to 65,536. The limit keeps one client from occupying the
@@ -39,53 +39,52 @@ export const DEFAULT_LIMITS = {
 } as const;
 
 /**
- * Upper limit for `pageRecordsMax` and for the keys in one read. A node does not decode a longer list of keys in full.
+ * Upper limit for the number of keys in one read, and for the setting `pageRecordsMax`. A node does not fully decode a
+ * longer list of keys.
  */
 export const KEYS_IN_READ_MAX = 10_000;
 
-/** How much history every node keeps. The lower of the two limits applies. */
+/** How much history a node keeps. A change is compacted once it exceeds either of the two limits. */
 export const DEFAULT_HISTORY = {
-  /** How long history is kept, in milliseconds of cluster time; 10 s to 30 days. */
+  /** How long history is kept, in milliseconds, measured by the timestamps of log entries; 10 s to 30 days. */
   keptMs: 60 * 60 * 1_000,
   /** How many revisions of history are kept; 1 to 1,000,000,000. */
   keptRevisions: 1_000_000,
 } as const;
 
-/** Bytes allowed in a frame for the tuples, headers and ids around its operations. */
+/** Bytes allowed in a frame for its overhead: the MessagePack tuples, headers and ids around the operations. */
 const FRAME_OVERHEAD_BYTES = 512 * KIB;
 
-/** Returns the size limit of a client's frame, in bytes: one largest request plus overhead; 2 MiB by default. */
+/** Returns the size limit of a client's frame, in bytes: the maximum request size plus overhead; 2 MiB by default. */
 export function clientFrameBytesMax(requestBytesMax: number): number {
   return requestBytesMax + FRAME_OVERHEAD_BYTES;
 }
 
 /**
- * Maximum number of elements of all lists in a client's frame. Decoding an element costs about 0.2 µs and 50 bytes, so
- * 2 MiB of empty lists would block a node for half a second; with this limit it is 30 ms. A request has about ten
- * elements, and the longest list of keys that a node accepts has 10,000.
+ * Maximum total number of list elements in a client's MessagePack frame. Decoding an element costs about 0.2 µs and 50
+ * bytes. Without this limit, 2 MiB of empty lists would block a node for half a second; with it, the worst case is
+ * 30 ms. For comparison, a typical request has about ten elements, and the longest accepted key list has 10,000.
  */
 export const CLIENT_FRAME_ELEMENTS_MAX = 131_072;
 
 /**
- * Returns the size limit of a frame between nodes, in bytes; 4 MiB by default. It leaves room for the largest entry,
- * which may contain the largest request, and for the other messages of the turn.
+ * Returns the size limit of a frame between nodes, in bytes; 4 MiB by default. A frame must fit a log entry that
+ * contains the largest request, plus the other messages that are sent in the same event-loop turn.
  */
 export function peerFrameBytesMax(requestBytesMax: number): number {
   return 2 * requestBytesMax + 2 * FRAME_OVERHEAD_BYTES;
 }
 
 /**
- * Maximum size of a frame that the SDK accepts from a node, in bytes. It must fit a page of a scan with its keys, or
- * the many answers of one turn.
+ * Maximum size of a frame that the SDK accepts from a node, in bytes. It must fit a full page of a scan, and also all
+ * the answers that a node sends to one client in one event-loop turn.
  */
 export const SERVER_FRAME_BYTES_MAX: number = 64 * MIB;
 
 /** Default timeout of a client call, in milliseconds, including all retries. A call's `timeoutMs` overrides it. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
 
-/**
- * The files in a folder of certificates, with the names that cert-manager uses in Kubernetes. `revoked` may be missing.
- */
+/** The file names in a TLS certificate directory. They follow cert-manager in Kubernetes. `revoked` is optional. */
 export const TLS_FILES = {
   ca: 'ca.crt',
   cert: 'tls.crt',

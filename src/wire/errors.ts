@@ -1,6 +1,7 @@
 /**
- * The error codes. For each code, `retryable` means that the same call may succeed later or on another node, and
- * `outcome` is the default for whether a failed write took effect. A single error may override it with `unknown`.
+ * Defines the error codes and `QuorateError`. Each code has two properties. `retryable` means that the same call may
+ * succeed later or on another node. `outcome` says whether a write that failed with this code took effect; an
+ * individual error may override it with `unknown`.
  */
 export type Outcome = 'applied' | 'not-applied' | 'unknown';
 
@@ -69,7 +70,8 @@ export const ERROR_CODES = {
 export type ErrorCode = keyof typeof ERROR_CODES;
 
 /**
- * The meaning of each error code, for docs/errors.md. A separate table, so that bundlers can drop it from web pages.
+ * The meaning of each error code, for docs/errors.md. It is separate from `ERROR_CODES`, so that bundlers can leave it
+ * out of browser builds.
  */
 export const ERROR_MEANINGS = {
   CONFLICT: 'A condition of the write did not hold.',
@@ -135,13 +137,13 @@ export function isErrorCode(code: string): code is ErrorCode {
   return Object.hasOwn(ERROR_CODES, code);
 }
 
-/** Facts in addition to the message. Each is present only where it applies. */
+/** Structured details of an error. Each field is set only for the errors to which it applies. */
 export interface ErrorDetails {
   readonly leader?: string;
   readonly retryAfterMs?: number;
-  /** The record's modRevision that made a condition fail; 0 if the key does not exist. */
+  /** For a failed condition: the key's current `modRevision`, or 0 if the key does not exist. */
   readonly currentRevision?: number;
-  /** The current fencing token; 0 if there is no holder. */
+  /** The fencing token of the lock's current holder; 0 if the lock is free. */
   readonly current?: number;
   readonly limit?: number;
   readonly actual?: number;
@@ -151,11 +153,11 @@ export interface ErrorDetails {
   readonly floor?: number;
   /** The current revision of the store. */
   readonly revision?: number;
-  /** The step of a transaction that failed: `do[1].otherwise[0]`. */
+  /** The path of the transaction step that failed, such as `do[1].otherwise[0]`. */
   readonly at?: string;
-  /** The maximum age of the node's state in milliseconds; missing if it is unknown. */
+  /** An upper bound on how stale the node's state is, in milliseconds; missing if it is unknown. */
   readonly ageMs?: number;
-  /** Identifies a write with an unknown outcome in a session, for `resolve`. Set by the SDK. */
+  /** Set by the SDK if a write's outcome is unknown. It identifies the write, so that `db.resolve` can look it up. */
   readonly operation?: string;
 }
 
@@ -171,11 +173,12 @@ const MARK: unique symbol = Symbol.for('quorate.error');
 export class QuorateError extends Error {
   override readonly name = 'QuorateError';
   readonly code: ErrorCode;
-  /** The same call may succeed later or on another node. Whether a write may be repeated depends on `outcome`. */
+  /** True if the same call may succeed later or on another node. Check `outcome` before repeating a write. */
   readonly retryable: boolean;
   /**
-   * The effect of a write. `not-applied`: it has no effect and never will, so it can be repeated. `unknown`: it may
-   * have taken effect, or still may; `db.resolve(error)` finds out and makes it final.
+   * Whether the failed write took effect. `not-applied` means that it did not and never will, so it is safe to repeat.
+   * `unknown` means that it may have taken effect, or still may. In that case `db.resolve(error)` returns the outcome,
+   * and cancels the write if it was not applied yet.
    */
   readonly outcome: Outcome;
   readonly details: ErrorDetails;
@@ -189,7 +192,7 @@ export class QuorateError extends Error {
     this.details = init.details ?? {};
   }
 
-  /** Returns the error as it appears in HTTP responses. By default, JSON would leave out the message of an Error. */
+  /** Returns the error as it appears in HTTP responses. Without this method, `JSON.stringify` would omit `message`. */
   toJSON(): Pick<QuorateError, 'code' | 'message' | 'outcome' | 'retryable' | 'details'> {
     const { code, message, outcome, retryable, details } = this;
     return { code, message, outcome, retryable, details };
@@ -207,7 +210,8 @@ export class QuorateError extends Error {
  */
 export function untraced(make: () => QuorateError): QuorateError {
   const { stackTraceLimit } = Error;
-  // `Reflect.set` does not throw if the program has frozen `Error`; the error then simply has a stack trace.
+  // Use `Reflect.set`, which does not throw if the application has frozen `Error`. The error then keeps its stack
+  // trace.
   Reflect.set(Error, 'stackTraceLimit', 0);
   try {
     return make();

@@ -1,4 +1,4 @@
-/** Converts failures of nodes and of the state machine into errors. */
+/** Converts a node's `failed` messages and the state machine's failure replies into `QuorateError`s. */
 import type { Failure, QuotaFailure } from '../kv/contract/operation.ts';
 import { QuorateError } from './errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from './errors.ts';

@@ -1,6 +1,6 @@
 /**
- * Converts TLS errors of an outgoing connection into errors that say what to do. Node.js reports them by codes of
- * OpenSSL and its own.
+ * Converts the TLS errors of an outgoing connection into errors that tell the user what to do. Node.js identifies TLS
+ * errors by a mix of OpenSSL's codes and its own codes.
  */
 import { QuorateError } from './errors.ts';
 
@@ -14,7 +14,7 @@ const CERTIFICATE_FAULTS: readonly (readonly [RegExp, string])[] = [
   [/^(?:CERT_|INVALID_|PATH_LENGTH_)/u, 'is not accepted'],
 ];
 
-/** Completes the sentence "the certificate …". Returns null if the code is not about a certificate. */
+/** Describes a certificate error as a phrase that completes "the certificate …". Returns null for other error codes. */
 export function certificateFault(code: string): string | null {
   const found = CERTIFICATE_FAULTS.find(([codes]) => codes.test(code));
   return found === undefined ? null : `${found[1]} (${code})`;

@@ -1,9 +1,9 @@
 /**
- * All versions on which two processes must agree.
+ * The protocol and format versions on which two processes must agree.
  *
- * A decoder accepts exactly the messages, fields, error codes and details that it knows. So every addition needs a new
- * version. Clients get only what the protocol version of their connection contains. Members get only what the feature
- * level of their cluster contains.
+ * A decoder rejects any message, field, error code or error detail that it does not know, so every addition needs a new
+ * version. A node sends a client only what their negotiated protocol version defines. It sends a peer only what the
+ * cluster's feature level (the version that all members have agreed on) defines.
  */
 export interface VersionRange {
   readonly min: number;
@@ -14,26 +14,32 @@ export interface VersionRange {
 export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };
 
 /**
- * The feature levels that this version supports (docs/storage.md#feature-levels). A level is named after the version
- * that introduced it: 2 is 0.2, and 1000 is 1.0.
+ * The feature levels that this release supports. A feature level is a version of the peer protocol and data formats
+ * (docs/storage.md#feature-levels). It is named after the release that introduced it: 2 is 0.2, and 1000 is 1.0.
  */
 export const LEVELS: VersionRange = { min: 2, max: 2 };
 
-/** The feature level with which a new cluster starts. */
+/** The feature level (the version of the peer protocol and data formats) with which a new cluster starts. */
 export const FIRST_LEVEL = 2;
 
-/** Returns the first version that supports the level, such as `0.2`. */
+/** Returns the Quorate release that introduced a feature level; for example, `0.2` for level 2. */
 export function versionOf(level: number): string {
   return `${Math.floor(level / 1000)}.${level % 1000}`;
 }
 
-/** Describes the Quorate version that a feature level needs; null if the range `min` to `max` includes the level. */
+/**
+ * Returns text that says which Quorate release is needed for the feature level `level`; null if `level` is within the
+ * supported range, `min` to `max`.
+ */
 export function versionFor(level: number, { min, max }: VersionRange): string | null {
   if (level > max) return `Quorate ${versionOf(level)} or later`;
   return level < min ? `a version of Quorate that still supports ${versionOf(level)}` : null;
 }
 
-/** WebSocket subprotocols (RFC 6455 §1.9). A change that the version negotiation cannot cover needs a new name. */
+/**
+ * The names of the WebSocket subprotocols (RFC 6455 §1.9). Change a name only for a protocol change that version
+ * negotiation cannot handle.
+ */
 export const CLIENT_SUBPROTOCOL = 'quorate.client.v1';
 export const PEER_SUBPROTOCOL = 'quorate.peer.v1';
 
@@ -44,8 +50,8 @@ export const PEER_SUBPROTOCOL = 'quorate.peer.v1';
 export const TOKEN_SUBPROTOCOL = 'quorate.token.';
 
 /**
- * An HTTP header that requests must have if they affect a node or the whole cluster; its value is ignored. This
- * prevents cross-site request forgery: a web page cannot add a header without a CORS preflight.
+ * An HTTP header that is required on administrative requests, which affect a node or the whole cluster. Its value is
+ * ignored. It prevents cross-site request forgery, because a web page cannot add a header without a CORS preflight.
  */
 export const ORDER_HEADER = 'quorate-request';
 

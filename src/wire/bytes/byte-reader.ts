@@ -14,7 +14,7 @@ export class ByteReader {
   #at: number;
   #short = false;
 
-  /** Reads the bytes from `from` to `end`. */
+  /** Creates a reader for the range [from, end) of `bytes`. */
   constructor(bytes: Uint8Array, from = 0, end: number = bytes.length) {
     if (end > bytes.length) throw new RangeError(`up to ${end} of ${bytes.length} bytes`);
     this.#bytes = bytes;
@@ -46,7 +46,7 @@ export class ByteReader {
     return at < 0 ? 0 : this.#uint32(at);
   }
 
-  /** Returns -1 if the eight bytes are not a safe integer. */
+  /** Reads an 8-byte unsigned integer. Returns -1 if it exceeds `Number.MAX_SAFE_INTEGER`. */
   uint53(): number {
     const at = this.#take(UINT53_BYTES);
     return at < 0 ? 0 : uint53Of(this.#uint32(at), this.#uint32(at + 4));
@@ -91,7 +91,7 @@ export class ByteReader {
     return this.#uint16(at) * 0x1_0000 + this.#uint16(at + 2);
   }
 
-  /** Advances by `count` bytes and returns the offset of the first; -1 if the input is too short. */
+  /** Advances by `count` bytes and returns the offset at which they start; -1 if the input is too short. */
   #take(count: number): number {
     const at = this.#at;
     if (this.#short || at + count > this.#end) {

@@ -45,7 +45,7 @@ export class ChunkedBytes {
     return piece;
   }
 
-  /** Moves past this many bytes of the first chunk. */
+  /** Consumes `count` bytes of the first chunk, and drops the chunk once it is fully consumed. */
   #passFirst(count: number): void {
     this.#at += count;
     this.#length -= count;

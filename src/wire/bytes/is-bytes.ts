@@ -1,6 +1,6 @@
 /**
- * Whether `value` is a Uint8Array. Unlike `instanceof`, this also recognises arrays from another JavaScript realm, such
- * as those of Node.js in a simulated browser.
+ * Whether `value` is a Uint8Array. Unlike `instanceof`, this also recognises an array from another JavaScript realm,
+ * such as an array that Node.js created and passed to code running in jsdom.
  */
 export function isBytes(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || Object.prototype.toString.call(value) === '[object Uint8Array]';

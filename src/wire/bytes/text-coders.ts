@@ -21,12 +21,12 @@ export const encoder: Encoder = isPlain
   ? { encode: plainBytes, encodeInto: (text, target) => target.set(plainBytes(text)) }
   : new TextEncoder();
 
-/** A UTF-8 decoder that throws for invalid bytes. It keeps a byte order mark. */
+/** A UTF-8 decoder that throws for invalid bytes. It does not strip a leading byte order mark. */
 export const strictDecoder: Decoder = isPlain
   ? { decode: (bytes) => decodeURIComponent(escaped(bytes)) }
   : new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** A UTF-8 decoder that replaces invalid bytes with U+FFFD. It keeps a byte order mark. */
+/** A UTF-8 decoder that replaces invalid bytes with U+FFFD. It does not strip a leading byte order mark. */
 export const lenientDecoder: Decoder = isPlain
   ? { decode: (bytes) => escaped(bytes).replaceAll(SEQUENCE, unescaped) }
   : new TextDecoder('utf-8', { ignoreBOM: true });

@@ -1,9 +1,9 @@
 /**
- * The format of indexes, terms, revisions and times: 8 bytes big-endian, of which a safe integer uses at most 53 bits.
- * Written as two 32-bit halves, because BigInt would be slow for every entry.
+ * Encodes safe integers (up to 53 bits) as 8 big-endian bytes. Log indexes, terms, revisions and times use this format.
+ * A number is written as two 32-bit halves, because converting it to a BigInt would be slow.
  */
 const TWO_32 = 0x1_0000_0000;
-/** The largest value of the upper 32 bits with which the number is still a safe integer. */
+/** The largest value that the upper 32 bits of a safe integer can have. */
 const HIGH_MAX = 0x1f_ffff;
 
 export const UINT53_BYTES = 8;
@@ -13,7 +13,7 @@ export function setUint53(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, value % TWO_32);
 }
 
-/** Returns -1 if the eight bytes are not a safe integer. */
+/** Reads an 8-byte unsigned integer. Returns -1 if it exceeds `Number.MAX_SAFE_INTEGER`. */
 export function getUint53(view: DataView, at: number): number {
   return uint53Of(view.getUint32(at), view.getUint32(at + 4));
 }

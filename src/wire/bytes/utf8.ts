@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes UTF-8. Nearly all texts are short and ASCII, for which a loop is faster than the platform's
- * functions.
+ * Encodes and decodes UTF-8. Nearly all strings are short and ASCII, and for those a simple loop is faster than
+ * TextEncoder and TextDecoder.
  */
 import { encoder, strictDecoder } from './text-coders.ts';
 
@@ -9,8 +9,8 @@ const ASCII_END = 0x80;
 const SHORT = 32;
 
 /**
- * Returns the number of bytes that `writeUtf8` writes. A surrogate without its other half is written as U+FFFD, 3
- * bytes.
+ * Returns the size of `text` in UTF-8, in bytes. An unpaired surrogate counts as 3 bytes, because it is written as
+ * U+FFFD.
  */
 export function utf8Length(text: string): number {
   let length = text.length;
@@ -37,7 +37,7 @@ export function writeUtf8(bytes: Uint8Array, at: number, text: string, length: n
   }
 }
 
-/** Throws a TypeError if the bytes are not UTF-8. */
+/** Decodes the range [start, end) of `bytes` as UTF-8. Throws if the bytes are not valid UTF-8. */
 export function readUtf8(bytes: Uint8Array, start: number, end: number): string {
   if (end - start > SHORT) return strictDecoder.decode(bytes.subarray(start, end));
   let text = '';

@@ -1,6 +1,6 @@
 /**
- * A frame is a list of messages in MessagePack. A message is a list (a tuple) that begins with its type. Received
- * frames are checked against the shape of each message and the limits.
+ * Encodes and decodes frames. A frame is a MessagePack list of messages, and each message is a list (a tuple) that
+ * begins with its type. A received frame is checked against size limits, and each message against its schema (`Shape`).
  */
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
 import { allocate } from '../bytes/allocate.ts';
@@ -14,7 +14,7 @@ export type Result<T> =
 
 export interface FrameLimits {
   readonly frameBytesMax: number;
-  /** The limit for the elements of all lists together. By default it is the number of bytes in the frame. */
+  /** Maximum total number of elements in all lists of a frame. Defaults to the frame's size in bytes. */
   readonly elementsMax?: number;
 }
 
@@ -28,14 +28,18 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
     messages.map((message) => shape.toWire(message)),
     RESET_BUFFER_MODE,
   );
-  // Replace msgpackr's buffer if it has grown. It can be four times the frame's size, and msgpackr would keep it.
+  // Replace msgpackr's buffer if it has grown. Otherwise msgpackr would retain a buffer of up to four times the frame's
+  // size.
   if (packed.buffer.byteLength > MEMORY_BYTES) packr.useBuffer(allocate(MEMORY_BYTES));
   const frame = allocate(packed.length);
   frame.set(packed);
   return frame;
 }
 
-/** Decodes all messages of a frame. One invalid message fails the whole frame: its sender is faulty or hostile. */
+/**
+ * Decodes all messages of a frame. One invalid message fails the whole frame, because the sender must be faulty or
+ * hostile.
+ */
 export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: FrameLimits): Result<T[]> {
   return resultOf(() => {
     const { reader, count } = beginFrame(frame, limits);
@@ -46,7 +50,10 @@ export function unpackFrame<T>(frame: Uint8Array, shape: Shape<T>, limits: Frame
   });
 }
 
-/** Checks a frame's size and reads its number of messages. Throws `Flaw` or `Malformed`; call it within `resultOf`. */
+/**
+ * Checks a frame's size and reads how many messages it contains. Throws for an invalid frame, so call it within
+ * `resultOf`, which turns the exception into a failed result.
+ */
 export function beginFrame(
   frame: Uint8Array,
   { frameBytesMax, elementsMax = frame.length }: FrameLimits,
@@ -57,7 +64,7 @@ export function beginFrame(
   const reader = new WireReader(frame, Math.min(elementsMax, frame.length));
   const count = reader.enter();
   if (count >= 0) return { reader, count };
-  // The frame is not a list. Read it anyway: if it is not even valid MessagePack, that throws a more precise error.
+  // The frame is not a list. Parse it anyway, so that invalid MessagePack is reported with a more precise error.
   reader.read();
   throw new Malformed('a frame is an array of messages');
 }

@@ -1,29 +1,35 @@
 /**
- * Reads a frame in parts, so that a node can do other work in between. A frame may cost much more than its size
- * suggests: 2 MiB can contain 130,000 keys, or a thousand transactions with 128 conditions each.
+ * Decodes a frame a few messages at a time, so that a node can do other work in between. Decoding can take much longer
+ * than the frame's size suggests: 2 MiB can contain 130,000 keys, or 1,000 transactions with 128 comparisons each.
  */
 import { beginFrame, resultOf } from './frame.ts';
 import type { FrameLimits, Result } from './frame.ts';
 import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
 
-/** The size of the buffers in which a socket's data arrives. Small frames are views of them. */
+/** The size of a socket's receive buffers. A smaller frame is a view of such a buffer and is decoded in place. */
 const SHARED_BYTES = 64 * 1024;
-/** A message is copied out of a large frame if the frame is more than this many times the message's size. */
+/**
+ * A message is copied out of a large frame if the frame is more than this many times as large as the message. The copy
+ * keeps a small message from retaining the whole frame.
+ */
 const SHARE_KEPT = 4;
 
 /** The fixed cost of decoding a message, in units of the time to decode one list element. */
 const MESSAGE_COST = 16;
-/** Receiving and copying this many bytes costs as much as decoding one element. */
+/** Receiving and copying this many bytes takes as long as decoding one element of a MessagePack list. */
 const BYTES_PER_ELEMENT = 64;
 
 export interface FramePart<T> {
   readonly messages: readonly T[];
-  /** The work that decoding this part took, in units of one list element (about 0.2 µs). */
+  /** The cost of decoding these messages. One unit is the time to decode one list element, about 0.2 µs. */
   readonly cost: number;
 }
 
-/** Estimates the cost of later decoding a message's still encoded content. `bytes` is the size of the message. */
+/**
+ * Estimates the cost of decoding the parts of a message that are decoded later, such as an encoded transaction. `bytes`
+ * is the size of the message.
+ */
 export type CostOf<T> = (message: T, bytes: number) => number;
 
 export class OpenFrame<T> {
@@ -47,7 +53,7 @@ export class OpenFrame<T> {
     this.#left = count;
   }
 
-  /** Checks a large frame against its limits in one pass, before any message is decoded. */
+  /** Opens a frame for incremental decoding. A large frame is first checked against the limits in one quick pass. */
   static open<T>(
     frame: Uint8Array,
     shape: Shape<T>,
@@ -69,7 +75,7 @@ export class OpenFrame<T> {
     return this.#left === 0;
   }
 
-  /** Returns the next messages up to a total cost of `costMax`, but at least one. */
+  /** Decodes the next messages until their total decoding cost reaches `costMax`. */
   take(costMax: number): Result<FramePart<T>> {
     return resultOf(() => {
       const messages: T[] = [];
@@ -89,8 +95,8 @@ export class OpenFrame<T> {
   }
 
   /**
-   * Decodes the next message. Its byte fields are views of the frame, so a small message in a large frame is copied
-   * first; otherwise it would keep the whole frame in memory.
+   * Decodes the next message. Decoded byte fields are views of their input. So a small message in a large frame is
+   * copied first, to keep the message from retaining the whole frame.
    */
   #next(): T {
     if (this.#frame.length <= SHARED_BYTES) return this.#shape.read(this.#reader);

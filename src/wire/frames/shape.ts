@@ -1,7 +1,7 @@
 /**
- * Describes the possible content of a message. A shape converts a value for a frame, reads it back, and refuses
- * everything else: missing fields, additional ones, and values out of range. Codecs are tables of shapes with one row
- * for each message, which the compiler checks against the message types.
+ * Defines shapes: schemas for the values in a message. A shape converts a value to MessagePack data, and validates it
+ * when reading it back. It rejects missing fields, extra fields and values out of range. Each protocol codec is a table
+ * with one shape per message, which the compiler checks against the message types.
  */
 import { isBytes } from '../bytes/is-bytes.ts';
 import type { Wire } from './wire.ts';
@@ -9,11 +9,11 @@ import type { WireReader } from './wire-reader.ts';
 
 export interface Shape<T> {
   toWire: (value: T) => Wire;
-  /** Reads and validates one value. Throws `Malformed` if the value does not have this shape. */
+  /** Reads and validates one value. Throws `Malformed` if the value does not match this schema. */
   read: (from: WireReader) => T;
 }
 
-/** Thrown for a value of the wrong shape. It never leaves this folder: the codecs convert it into a failed result. */
+/** Thrown for a value that does not match its schema. `resultOf` catches it and returns a failed result. */
 export class Malformed extends Error {
   override readonly name = 'Malformed';
 }
@@ -30,8 +30,8 @@ function describe(wire: Wire): string {
 }
 
 /**
- * A whole number in [min, max], both safe integers. Numbers above 2^32 are sent as float64 by this code, and as int64
- * or uint64 by clients in other languages. All forms are accepted.
+ * Returns the schema of an integer in [min, max]; both bounds must be safe integers. This code sends numbers above 2^32
+ * as float64, and clients in other languages send them as int64 or uint64. All these forms are accepted.
  */
 export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Shape<number> {
   return {
@@ -49,7 +49,7 @@ export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Shape<n
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** A signed 64-bit number, always a bigint in memory. Small ones may be sent as plain integers. */
+/** The schema of a signed 64-bit integer. It is always decoded as a bigint, even if it was sent as a small integer. */
 export const int64: Shape<bigint> = {
   toWire: (value) => value,
   read: (from) => {
@@ -85,7 +85,7 @@ export function text(lengthMax: number): Shape<string> {
 
 /** A byte string, read as a view of the frame. It needs no size limit of its own, because the frame has one. */
 export const bytes: Shape<Uint8Array> = {
-  // Copy an array from another JavaScript realm: msgpackr would encode it as an object instead of as bytes.
+  // Copy a Uint8Array that comes from another JavaScript realm, because msgpackr would not encode it as bytes.
   toWire: (value) => (value instanceof Uint8Array ? value : new Uint8Array(value)),
   read: (from) => {
     const wire = from.read();
@@ -100,7 +100,10 @@ export function nullable<T>(shape: Shape<T>): Shape<T | null> {
   };
 }
 
-/** A list of items. Items beyond `readMax` are skipped undecoded, for receivers that refuse such a long list anyway. */
+/**
+ * Returns the schema of a list. Only the first `readMax` items are decoded and the rest are skipped, which saves work
+ * if the receiver will reject such a long list anyway.
+ */
 export function list<T>(shape: Shape<T>, readMax = Infinity): Shape<readonly T[]> {
   return {
     toWire: (values) => values.map((value) => shape.toWire(value)),
@@ -116,7 +119,10 @@ export function list<T>(shape: Shape<T>, readMax = Infinity): Shape<readonly T[]
   };
 }
 
-/** A list that usually has one item, which is then sent without the list. Items must not be lists. */
+/**
+ * Returns the schema of a list that usually has one item. A single item is sent bare, without the enclosing list. So
+ * the items themselves must not be encoded as lists.
+ */
 export function oneOrMore<T>(shape: Shape<T>): Shape<readonly T[]> {
   const several = list(shape);
   return {
@@ -128,7 +134,7 @@ export function oneOrMore<T>(shape: Shape<T>): Shape<readonly T[]> {
   };
 }
 
-/** One of a few names, sent as its position in the list. */
+/** Returns the schema of a string enum. A value is sent as its index in `names`. */
 export function oneOf<T extends string>(...names: readonly T[]): Shape<T> {
   return {
     toWire: (value) => names.indexOf(value),
@@ -142,7 +148,7 @@ export function oneOf<T extends string>(...names: readonly T[]): Shape<T> {
 
 export type Fields<T> = { readonly [K in keyof T]-?: Shape<T[K]> };
 
-/** An object as a tuple of its fields, in the order of the table. */
+/** Returns the schema of an object. The object is sent as a tuple of its field values, in the order of `fields`. */
 export function record<T extends object>(fields: Fields<T>): Shape<T> {
   const columns = columnsOf(fields);
   return {
@@ -163,12 +169,12 @@ type Cases<D extends string, U extends Tagged<D>> = {
 
 type Tagged<D extends string> = Readonly<Record<D, string>>;
 
-/** A union that is distinguished by `type`, as the tuple [tag, ...fields]. */
+/** Returns the schema of a union that is discriminated by `type`. A value is sent as the tuple [tag, ...fields]. */
 export function variants<U extends Tagged<'type'>>(cases: Cases<'type', U>): Shape<U> {
   return union<'type', U>('type', cases);
 }
 
-/** A union that is distinguished by the field `by`. */
+/** Returns the schema of a union that is discriminated by the field whose name is `by`. */
 export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases<D, U>): Shape<U> {
   const rows = Object.entries<{ readonly tag: number; readonly fields: object }>(cases).map(
     ([kind, { tag, fields }]) => ({ kind, tag, columns: columnsOf(fields) }),
@@ -188,7 +194,7 @@ export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases
       const tag = from.read();
       const row = typeof tag === 'number' ? byTag.get(tag) : undefined;
       if (row === undefined) return malformed('a known tag', tag);
-      // Assign the field separately: a computed name in an object literal is ten times as slow in V8.
+      // Assign the discriminant separately: a computed property name in an object literal is ten times as slow in V8.
       const value: Record<string, unknown> = {};
       value[by] = row.kind;
       return typed<U>(readColumns(value, from, row.columns, length, 1));
@@ -211,7 +217,10 @@ function withColumns(tuple: Wire[], columns: readonly Column[], value: object): 
   return tuple;
 }
 
-/** Reads the rest of a tuple of `length` elements into `value`. `read` elements were already read. */
+/**
+ * Reads the remaining elements of a tuple into the fields of `value`. `length` is the tuple's length, and `read` is the
+ * number of elements that the caller has already consumed.
+ */
 function readColumns(
   value: Record<string, unknown>,
   from: WireReader,
@@ -228,7 +237,10 @@ function readColumns(
   return value;
 }
 
-/** The only type assertion of the table. It is correct because `Fields` and `Cases` tie each row to its type. */
+/**
+ * Casts an object to `T` without a check; the only type assertion in this file. The cast is safe because the types
+ * `Fields` and `Cases` force each field's schema to match that field's type.
+ */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters
 function typed<T>(value: object): T {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion

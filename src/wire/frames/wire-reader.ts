@@ -1,25 +1,25 @@
 /**
- * Reads MessagePack from untrusted senders. A header can announce any number of elements: five bytes can ask for 4
- * billion, and nested headers multiply. So each number is checked against the limits of the frame before memory is
- * allocated. Maps, extensions and fractions are not allowed.
+ * Reads MessagePack from untrusted senders. A five-byte list header can announce 4 billion elements, and nested headers
+ * multiply that. So each announced length is checked against the frame's limits before memory is allocated. Maps,
+ * extension types and non-integer numbers are rejected.
  */
 import { readUtf8 } from '../bytes/utf8.ts';
 import type { Wire } from './wire.ts';
 
-/** Thrown for bytes that are not a valid frame. It never leaves this folder. */
+/** Thrown for bytes that are not an acceptable MessagePack frame. `resultOf` catches it and returns a failed result. */
 export class Flaw extends Error {
   override readonly name = 'Flaw';
 }
 
 /**
- * Maximum nesting depth of non-empty lists in a frame. A plain read's answer has five levels (frame, answer, result,
- * records, record), and nested transactions add more.
+ * Maximum nesting depth of non-empty lists in a frame. The answer to a simple read has five levels (frame, answer,
+ * result, records, record), and nested transactions add more.
  */
 const DEPTH_MAX = 16;
 
 /**
- * Reads from front to back. Bytes are views of the frame; a caller that keeps them must copy them or keep the frame.
- * All methods throw `Flaw`.
+ * Reads the MessagePack values of a frame in order. Byte strings are returned as views of the frame, so they keep the
+ * frame in memory unless the caller copies them. The methods throw `Flaw` for invalid input.
  */
 export class WireReader {
   readonly #bytes: Uint8Array;
@@ -55,7 +55,9 @@ export class WireReader {
     return (type & 0xf0) === 0x90 || type === 0xdc || type === 0xdd;
   }
 
-  /** Peeks at the first element of the next value, without advancing. Returns null unless that is a non-empty list. */
+  /**
+   * Returns the first element of the next list without consuming it; null if the next value is not a non-empty list.
+   */
   first(): Wire {
     const [at, elements, depth] = [this.#at, this.#elements, this.#depth];
     const first = this.enter() > 0 ? this.read() : null;
@@ -63,7 +65,7 @@ export class WireReader {
     return first;
   }
 
-  /** Reads a nil if it is next. Returns whether it was. */
+  /** If the next value is nil, consumes it and returns true. Otherwise consumes nothing and returns false. */
   nil(): boolean {
     if (this.#bytes[this.#at] !== 0xc0) return false;
     this.#at += 1;
@@ -208,7 +210,7 @@ export class WireReader {
     return this.#view.getUint32(this.#take(4));
   }
 
-  /** Advances by `count` bytes and returns the offset of the first. Throws `Flaw` at the end of the frame. */
+  /** Advances by `count` bytes and returns the offset at which they start. Throws `Flaw` if the frame is too short. */
   #take(count: number): number {
     const at = this.#at;
     this.#at = at + count;

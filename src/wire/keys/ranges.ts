@@ -8,9 +8,10 @@ export function prefixRange(prefix: Bytes): KeyRange {
 }
 
 /**
- * Returns the first key after all that begin with `prefix`: the last byte that is not 0xff is increased by one, and
- * later bytes are dropped. Returns an empty key ("up to the last key") if there is none.
+ * Returns the smallest key that sorts after all keys that begin with `prefix`. It increments the last byte that is not
+ * 0xff, and drops the bytes after it. If there is no such byte, it returns an empty key, which means no upper bound.
  *
+ *   prefix     result
  *   61 62      61 63
  *   61 ff      62
  *   ff ff      (empty)

@@ -1,5 +1,7 @@
 /**
- * The key prefixes of locks and elections. Programs that take tickets and those that display them use the same ones:
+ * Builds the key prefixes of locks, elections and similar wait queues. Each waiter has a ticket: a key made of the
+ * queue's prefix and the revision that created the key. The code that creates tickets and the code that lists them
+ * share these functions.
  *
  *   lock jobs/nightly     ~lock/jobs/nightly#0000000000000042
  *   election primary      ~election/primary#0000000000000057
@@ -16,7 +18,7 @@ export type LineKind = 'lock' | 'election' | 'semaphore' | 'barrier' | 'queue';
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const TICKET_DIGITS = 16;
 
-/** Returns the key prefix under which the named lock, election or similar keeps its tickets. */
+/** Returns the key prefix of the wait queue of the named lock, election, semaphore, barrier or queue. */
 export function lineOf(kind: LineKind, name: string): Bytes {
   if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
     throw new QuorateError('INVALID_ARGUMENT', `the name of a ${kind} must be a string that is not empty`);
@@ -25,7 +27,7 @@ export function lineOf(kind: LineKind, name: string): Bytes {
   return encoder.encode(`~${kind}/${escaped}#`);
 }
 
-/** Returns the key of the ticket that was created at this revision. */
+/** Returns a waiter's key (its ticket): the wait queue's prefix `line`, followed by the revision as 16 digits. */
 export function ticketKey(line: Bytes, revision: number): Bytes {
   return Uint8Array.from([...line, ...encoder.encode(String(revision).padStart(TICKET_DIGITS, '0'))]);
 }

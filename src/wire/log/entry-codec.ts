@@ -1,7 +1,7 @@
 /**
- * The format of log entries, the same on disk and between nodes. So an entry is encoded once. Entries follow each other
- * without anything in between, and numbers are big-endian. The block or message that contains them adds its own version
- * and checksum.
+ * The binary format of log entries. It is the same on disk and between nodes, so an entry is encoded only once. Entries
+ * are concatenated without separators, and numbers are big-endian. The disk block or message that contains the entries
+ * adds its own version and checksum.
  *
  *   offset 0   kind    1 byte: 1 command, 2 no-op, 3 membership
  *          1   index   8 bytes
@@ -9,8 +9,8 @@
  *         17   length  4 bytes
  *         21   data    a command's opaque bytes; nothing; or the lists of a membership (membership-codec.ts)
  *
- * Decoding never copies: the `data` of a command is a view of the input. It never throws, and allocates no more than
- * the size of the input justifies. Returns `null` for bytes that are not one contiguous piece of a log.
+ * Decoding never copies: the `data` of a command is a view of the input. The decoder never throws, and its allocations
+ * are proportional to the input's size. It returns null unless the bytes are a contiguous run of log entries.
  */
 import type { Entry } from '../../raft/contract/entry.ts';
 import { decodeMembership, encodeMembership } from './membership-codec.ts';
@@ -37,8 +37,8 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array {
 }
 
 /**
- * Writes from `offset` on and returns the position after the last entry. The space must have been measured with
- * `encodedEntriesBytes`.
+ * Encodes the entries into `target` at `offset`, and returns the offset after the last entry. `target` must have room
+ * for `encodedEntriesBytes(entries)` bytes there.
  */
 export function encodeEntriesInto(target: Uint8Array, offset: number, entries: readonly Entry[]): number {
   const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
@@ -56,7 +56,8 @@ export function encodeEntriesInto(target: Uint8Array, offset: number, entries: r
 }
 
 /**
- * Returns null unless all of `bytes` is entries, whose indexes have no gap and whose terms never decrease (Raft §5.3).
+ * Decodes a run of log entries. Returns null if any bytes are malformed, if the indexes have a gap, or if a term is
+ * lower than the term before it (Raft §5.3).
  */
 export function decodeEntries(bytes: Uint8Array): readonly Entry[] | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,20 +1,20 @@
 /**
- * The data of a command entry: requests of many clients with one stamp of cluster time. A request is identified by the
- * index of its entry and its position in the envelope. Numbers are big-endian:
+ * The format of an envelope, which is the data of one command entry in the log. It holds a batch of client requests and
+ * one timestamp from the leader (cluster time). A request is identified by the index of its entry and its position in
+ * the envelope. Each caller (client identity) is stored once. Numbers are big-endian:
  *
  *   offset 0   format version   1 byte, now 3
  *          1   kind             1 byte, now 1 (requests)
  *          2   cluster time     8 bytes, milliseconds
  *         10   request count    4 bytes
  *         14   caller count     4 bytes
- *         18   each caller      2 bytes length, 2 bytes weight, the caller
- *              each request     8 bytes session · 8 bytes sequence · 4 bytes number of its caller, from 0; the highest
- *                               bit is set if its caller is confined
+ *         18   each caller      2 bytes length, 2 bytes quota weight, the caller's name
+ *              each request     8 bytes session, 8 bytes sequence number,
+ *                               4 bytes index into the callers (the highest bit is `isConfined`),
  *                               4 bytes operation length, operation
  *
- * The client encodes an operation once. Its bytes go unchanged to every log and are decoded when they are applied. They
- * were checked before they entered the log. So a decoder that finds them wrong throws, because an invariant of Quorate
- * is broken.
+ * The client encodes an operation once. Every node stores those bytes unchanged, and decodes them when it applies the
+ * entry. Operations are validated before they enter the log, so a malformed envelope is a bug, and the decoder throws.
  */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import { decodeAcknowledged } from '../operations/acknowledged-operation.ts';
@@ -29,7 +29,10 @@ export interface Envelope {
   readonly requests: readonly Request[];
 }
 
-/** A request whose operation is still encoded as the client sent it, including any acknowledgement of replies. */
+/**
+ * A request whose operation is still in the client's encoding. Those bytes may begin with the client's acknowledgement
+ * of earlier replies (acknowledged-operation.ts).
+ */
 export interface EncodedRequest {
   readonly session: bigint;
   readonly sequence: number;
@@ -53,19 +56,23 @@ const CALLER_HEADER_BYTES = 4;
 const REQUEST_HEADER_BYTES = 8 + 8 + 4 + 4;
 const CONFINED = 0x8000_0000;
 
-/** Limits that accept any size, for decoding log entries: their sizes were checked under the limits of their time. */
+/**
+ * Limits that accept any size, for decoding log entries. An operation's sizes were checked before it entered the log,
+ * and the configured limits may have changed since.
+ */
 export const ANY_SIZE = { keyBytesMax: Number.MAX_SAFE_INTEGER, valueBytesMax: Number.MAX_SAFE_INTEGER };
 
 /**
- * Returns an upper bound for the bytes that the request adds to an envelope. Each caller's name is stored only once.
+ * Returns an upper bound for the bytes that the request adds to a log entry. The bound includes the client's name,
+ * although an entry stores each name only once.
  */
 export function requestBytes({ caller, operation }: EncodedRequest): number {
   return CALLER_HEADER_BYTES + caller.length + REQUEST_HEADER_BYTES + operation.length;
 }
 
 /**
- * Encodes requests as the data of one log entry. `weights` are the leader's quota weights. They are stored with the
- * callers, so that every node applies the same quotas whatever its own settings are.
+ * Encodes requests as the data of one log entry. `weights` is the leader's setting for the clients' quota weights. The
+ * weights are stored in the entry, so that every node enforces the same quotas regardless of its own settings.
  */
 export function encodeEnvelope(
   clusterTimeMs: number,
@@ -100,7 +107,7 @@ export function encodeEnvelope(
   return target;
 }
 
-/** Numbers the callers from 0, in the order of their first requests. */
+/** Assigns an index, from 0, to each distinct client identity, in the order of its first request. */
 function numberCallers(requests: readonly { readonly caller: Caller }[]): ReadonlyMap<Caller, number> {
   const numbers = new Map<Caller, number>();
   let last: Caller | null = null;
@@ -170,7 +177,7 @@ function decodeCallers(
   return { callers, end: at };
 }
 
-/** Returns the cluster time without decoding the requests. */
+/** Returns the leader's timestamp in a command entry, without decoding the entry's requests. */
 export function peekClusterTime(data: Uint8Array): number {
   return checkedUint53(checkedView(data), TIME_OFFSET);
 }

@@ -1,12 +1,14 @@
 /**
- * The format of a membership in a log entry. Counts have 2 bytes, big-endian. Texts are UTF-8 with a length of 1 byte.
+ * The binary format of a cluster membership in a log entry. Counts are 2 bytes, big-endian. Strings are UTF-8 with a
+ * 1-byte length prefix.
  *
- *   voters, outgoing, learners    each a count, then ids in ascending order
+ *   voters, outgoing, learners    each a count, then ids in ascending order; outgoing is the old voters (Raft §6)
  *   roster                        a count, then the id and address of each member, ascending by id
- *   invited                       a count, then names in ascending order
- *   feature level                 2 bytes
+ *   invited                       a count, then the names of nodes that may join, in ascending order
+ *   feature level                 2 bytes: the version of the formats that the cluster uses
  *
- * Roster and invited are missing until the members first change, and the level until it is first raised.
+ * The roster and the invited names are omitted until the first membership change. The feature level is omitted until it
+ * is first raised.
  */
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
@@ -42,7 +44,7 @@ function writeTexts(bytes: number[], count: number, texts: readonly string[]): v
   }
 }
 
-/** Returns null unless all of `data` is a membership. */
+/** Decodes a membership. Returns null if `data` is malformed or has trailing bytes. */
 export function decodeMembership(data: Uint8Array): Membership | null {
   const from = new ByteReader(data);
   const lists = { voters: readIds(from), outgoing: readIds(from), learners: readIds(from) };
@@ -82,7 +84,7 @@ function readId(from: ByteReader): MemberId {
   return asMemberId(readText(from));
 }
 
-/** Reads a length-prefixed string. Returns '' if it is cut short or not UTF-8; the caller refuses empty names. */
+/** Reads a length-prefixed string. Returns '' if it is truncated or not UTF-8; `decodeMembership` rejects ''. */
 function readText(from: ByteReader): string {
   try {
     return strictDecoder.decode(from.bytes8());

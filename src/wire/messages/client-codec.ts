@@ -1,6 +1,6 @@
 /**
- * The client protocol as a table, with one row for each message and its fields in the order of the tuple. See
- * docs/protocol.md.
+ * Encodes and decodes the messages between a client and a node. Each message type has one entry in the tables below,
+ * which lists its fields in wire order. See docs/protocol.md.
  */
 import type {
   AnyQuery,
@@ -55,7 +55,10 @@ const timeoutMs = integer(0, 2 ** 31 - 1);
 const level: Shape<ReadLevel> = oneOf<ReadLevel>('linearizable', 'local', 'bounded');
 const plainLevel = oneOf<Extract<WantedLevel, string>>('linearizable', 'local');
 const bound = record<Exclude<WantedLevel, string>>({ maxStalenessMs: integer(1, 2 ** 31 - 1) });
-/** The requested read level: sent as a number, or for a bounded read as a tuple with the maximum staleness. */
+/**
+ * The schema of a read's consistency level. `linearizable` and `local` are sent as numbers. A bounded-staleness level
+ * is sent as a tuple that holds the maximum staleness.
+ */
 const wantedLevel: Shape<WantedLevel> = {
   toWire: (value) => (typeof value === 'string' ? plainLevel.toWire(value) : bound.toWire(value)),
   read: (from) => (from.isAtList ? bound.read(from) : plainLevel.read(from)),
@@ -111,8 +114,8 @@ const sent = clientMessage(
   }),
 );
 /**
- * The shape for decoding client messages. The calls are marked as pure so that a bundler can drop the operation
- * decoders from a web page, which only sends these messages.
+ * The schema for decoding client messages. Only nodes need it. The calls are marked as pure, so that a bundler can drop
+ * the operation decoders from a browser build.
  */
 const received = /* @__PURE__ */ clientMessage(/* @__PURE__ */ queryShape(decodeReadTxn));
 
@@ -144,7 +147,7 @@ export function encodeClientMessages(messages: readonly ClientMessage[]): Uint8A
   return packFrame(messages, sent);
 }
 
-/** Returns all messages of a frame, or the reason for closing the connection. */
+/** Decodes all messages of a client's frame. On failure, returns the reason; the connection must then be closed. */
 export function decodeClientFrame(frame: Uint8Array, frameLimits: FrameLimits): Result<ClientMessage[]> {
   return unpackFrame(frame, received, withElementsMax(frameLimits));
 }
@@ -158,8 +161,8 @@ export function openClientFrame(
 }
 
 /**
- * Typical encoded size of a comparison or step of a transaction, in bytes. Decoding and checking one such item takes as
- * long as decoding `TXN_ITEM_COST` frame elements.
+ * Typical encoded size of one comparison or step of a transaction, in bytes. It is used to estimate how many such items
+ * a message has. Each item takes as long to decode and check as `TXN_ITEM_COST` MessagePack list elements.
  */
 const TXN_ITEM_BYTES = 16;
 const TXN_ITEM_COST = 6;

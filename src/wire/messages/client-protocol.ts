@@ -1,7 +1,7 @@
 /**
- * The messages between a client and a node (subprotocol `quorate.client.v1`). A frame is a msgpack array of messages,
- * so that one turn of the loop needs one frame. A message is a tuple that begins with its type. These are the
- * TypeScript types; client-codec.ts has the tuples and checks.
+ * The types of the messages between a client and a node (WebSocket subprotocol `quorate.client.v1`). A frame is a
+ * MessagePack array of messages, so all messages of one event-loop turn can share a frame. Each message is a tuple that
+ * begins with its type. client-codec.ts defines the tuples and validates them.
  */
 import type {
   AnyQuery,
@@ -42,14 +42,16 @@ export type {
 } from '../../kv/contract/operation.ts';
 
 /**
- * The client's number for a request, from 1 to 2^32-1. It must differ from those of other open requests on the
- * connection.
+ * The id that a client gives a request, from 1 to 2^32-1. It must be unique among the connection's pending requests.
  */
 export type RequestId = number;
 
 export type ReadLevel = 'linearizable' | 'local' | 'bounded';
 
-/** The read level that a client requests. A bounded read is requested by giving the maximum age of the state. */
+/**
+ * The consistency level that a client requests for a read. A bounded-staleness read is requested by giving the maximum
+ * staleness.
+ */
 export type WantedLevel = Exclude<ReadLevel, 'bounded'> | { readonly maxStalenessMs: number };
 
 /** The kinds of events that a watch gets. */
@@ -64,7 +66,7 @@ export type ClientMessage =
       readonly client: string;
       readonly clusterId: string | null;
     }
-  /** `operation` is an encoded operation (operation-codec.ts). `session` is 0n outside of a session. */
+  /** A write request. `operation` is already encoded (operation-codec.ts). `session` is 0n if there is no session. */
   | {
       readonly type: 'write';
       readonly id: RequestId;
@@ -82,15 +84,12 @@ export type ClientMessage =
       readonly minRevision: Revision;
       readonly query: AnyQuery;
     }
-  /**
-   * Tells the node that the client no longer waits for a request, or ends a watch. The node may drop the request if it
-   * is not in the log yet.
-   */
+  /** Cancels a pending request or a watch. The node may drop a cancelled write that is not in the log yet. */
   | { readonly type: 'cancel'; readonly id: RequestId }
   /**
-   * Starts a watch: requests all changes of a range from revision `from` on, which may be in the future. The node sends
-   * up to `creditBytes` of events and then waits for a `credit` message. This backpressure keeps the node from
-   * buffering events for a client that has stopped reading.
+   * Starts a watch on a range of keys from revision `from` on, which may be in the future. For flow control, the node
+   * sends up to `creditBytes` of events and then waits for a `credit` message. So the node does not buffer events for a
+   * client that has stopped reading.
    */
   | {
       readonly type: 'watch';
@@ -101,18 +100,21 @@ export type ClientMessage =
       readonly filter: WatchFilter;
       /** Whether events contain the previous record. */
       readonly previous: boolean;
-      /** Interval between `progress` messages of an idle watch, in milliseconds; 0 for only one, at the start. */
+      /**
+       * Interval between `progress` messages while the watch is idle, in milliseconds. With 0, the node sends only the
+       * initial `progress` message.
+       */
       readonly progressMs: number;
       readonly creditBytes: number;
     }
-  /** Lets the node send `bytes` more bytes of events to a watch, because the client has processed that many. */
+  /** Flow control: the client has processed `bytes` bytes of a watch's events, so the node may send that many more. */
   | { readonly type: 'credit'; readonly id: RequestId; readonly bytes: number }
   /** Requests an extra `progress` message, to be sent as soon as the watch has received all changes so far. */
   | { readonly type: 'askProgress'; readonly id: RequestId }
   | { readonly type: 'ping'; readonly nonce: number };
 
 export type ServerMessage =
-  /** The answer to hello. */
+  /** The node's answer to the client's `hello` message. */
   | {
       readonly type: 'welcome';
       readonly protocol: number;
@@ -132,9 +134,11 @@ export type ServerMessage =
       readonly id: RequestId;
       readonly term: number;
       readonly revision: Revision;
-      /** The level at which the read was answered. */
+      /** The consistency level at which the read was answered. */
       readonly level: ReadLevel;
-      /** The maximum age of the state in milliseconds; 0 for linearizable reads, -1 if it is unknown (local). */
+      /**
+       * Upper bound on the result's staleness, in milliseconds; 0 for a linearizable read, -1 if unknown (local read).
+       */
       readonly ageMs: number;
       readonly result: AnyQueryResult;
     }
@@ -148,28 +152,29 @@ export type ServerMessage =
       readonly details: ErrorDetails;
     }
   /**
-   * The watch exists, and all changes up to this revision were sent. Repeated every `progressMs` while the watch is
-   * idle.
+   * Confirms that the watch is established, and that all its changes up to `revision` were sent. Repeated every
+   * `progressMs` while the watch is idle.
    */
   | { readonly type: 'progress'; readonly id: RequestId; readonly revision: Revision }
   /**
-   * The changes of one revision in a watch's range. If a revision is too large for one message, it is divided, and
-   * `more` is set in all parts but the last.
+   * The changes that one revision made in a watch's range. If they are too large for one message, they are split across
+   * several messages, and all but the last have `more` set.
    */
   | {
       readonly type: 'events';
-      /** All watches of this connection that get the same events. */
+      /** The ids of the watches on this connection that these events are for. One message can serve several watches. */
       readonly ids: readonly RequestId[];
       readonly revision: Revision;
       readonly more: boolean;
       /**
-       * The events, encoded once for all watches (watch-events.ts). Their length is subtracted from the watch credit.
+       * The events, encoded once for all watches (watch-events.ts). Their size counts against each watch's flow-control
+       * window (`creditBytes`).
        */
       readonly events: Bytes;
     }
   /** Sent whenever the leader or the members change. */
   | { readonly type: 'topology'; readonly topology: Topology }
-  /** The node is stopping. It answers open requests, but new ones must go to another node. */
+  /** The node is shutting down. It still answers pending requests, but new requests must go to another node. */
   | { readonly type: 'goodbye' }
   | { readonly type: 'pong'; readonly nonce: number };
 
@@ -186,7 +191,7 @@ export interface Topology {
 
 export interface TopologyMember {
   readonly id: string;
-  /** The address for clients as `host:port`; empty while it is unknown. */
+  /** The address at which this member accepts clients, as `host:port`; empty while it is unknown. */
   readonly client: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Defines how descriptions of leases, sessions and fenced prefixes are encoded in messages and checked when they are
- * read. Each description names its owner in `caller`, such as `cert:app`.
+ * The wire schemas for information about leases, sessions and fenced prefixes, as list queries return it. The field
+ * `caller` is the identity of the client that owns the item, such as `cert:app`.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { LeaseInfo, OwnedFence, SessionInfo } from '../../kv/contract/operation.ts';

@@ -1,4 +1,7 @@
-/** The protocol between nodes as a table, with one row for each message and its fields in the order of the tuple. */
+/**
+ * Encodes and decodes the messages between nodes. Each message type has one entry in the tables below, which lists its
+ * fields in wire order.
+ */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
@@ -51,8 +54,8 @@ const entries: Shape<readonly Entry[]> = {
 };
 
 /**
- * Cache of encoded entries, keyed by their array. The core passes the same array for all followers at the same log
- * position. The bytes are garbage collected together with the array.
+ * Cache of encoded log entries, keyed by the array of entries. Raft passes the same array for all followers that are at
+ * the same log position, so the entries are encoded once. The bytes are garbage collected with the array.
  */
 const encodedSlices = new WeakMap<readonly Entry[], Uint8Array>();
 
@@ -130,7 +133,8 @@ const settings: Shape<Readonly<Record<string, string>>> = {
 };
 
 /**
- * Requests that a follower forwards to the leader. A caller's name is sent once; later requests refer to it by number.
+ * The requests that a follower forwards to the leader. Within one message, each client's identity is sent only once,
+ * and later requests refer to it by index.
  */
 const forwardedRequests: Shape<readonly EncodedRequest[]> = {
   toWire: (requests) => requestsOf(namedOnce()).toWire(requests),
@@ -149,7 +153,10 @@ function requestsOf(caller: Shape<Caller>): Shape<readonly EncodedRequest[]> {
   );
 }
 
-/** Returns a stateful shape for the callers of one message: a name at its first use, and a number after that. */
+/**
+ * Returns a stateful schema for the client identities in one message. It sends an identity as a string the first time,
+ * and as an index after that.
+ */
 function namedOnce(): Shape<Caller> {
   const places = new Map<Caller, number>();
   const named: Caller[] = [];
@@ -182,8 +189,8 @@ const accepted = record<Omit<ForwardAccepted, 'accepted'>>({ term: count, index:
 const refused = record<Omit<ForwardRefused, 'accepted'>>({ code: errorCode, message: sentence, outcome });
 
 /**
- * The result of a forwarded request: [term, index, ordinal] if it was appended to the log, otherwise [code, message,
- * outcome]. The type of the first field tells the two apart.
+ * The result of a forwarded request. It is [term, index, position in the entry] if the leader appended the request to
+ * its log, and [code, message, outcome] otherwise. The type of the first element distinguishes the two.
  */
 const forwardResult: Shape<ForwardResult> = {
   toWire: (result) => (result.accepted ? accepted.toWire(result) : refused.toWire(result)),
@@ -199,8 +206,9 @@ const roster = list(record<MemberRecord>({ id: memberId, address: name }));
 const invited = list(name);
 
 /**
- * A membership, sent as [voters, outgoing, learners]. Roster and invited follow once the members have changed, and the
- * feature level follows once it has been raised.
+ * The schema of a cluster membership, sent as [voters, outgoing voters, learners]. After the first membership change,
+ * the members' addresses and the names of invited nodes are appended. The cluster's feature level (its format version)
+ * is appended once it has been raised.
  */
 const membership: Shape<Membership> = {
   toWire: (value) => {
@@ -308,7 +316,7 @@ export function encodePeerMessages(messages: readonly PeerMessage[]): Uint8Array
   return packFrame(messages, peerMessage);
 }
 
-/** Returns all messages of a frame, or the reason for closing the connection. */
+/** Decodes all messages of a peer's frame. On failure, returns the reason; the connection must then be closed. */
 export function decodePeerFrame(frame: Uint8Array, limits: FrameLimits): Result<PeerMessage[]> {
   return unpackFrame(frame, peerMessage, limits);
 }

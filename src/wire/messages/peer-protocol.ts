@@ -1,7 +1,7 @@
 /**
- * The messages between nodes (subprotocol `quorate.peer.v1`). Frames are the same as on the client port. The first
- * message in each direction is `hello`, and nothing else is processed before both were accepted
- * (transport/peers/handshake.ts).
+ * The types of the messages between nodes (WebSocket subprotocol `quorate.peer.v1`). Frames have the same format as in
+ * the client protocol. Each side first sends `hello`, and no other message is processed until both `hello`s are
+ * accepted (transport/peers/handshake.ts).
  */
 import type { Message } from '../../raft/contract/message.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
@@ -19,9 +19,9 @@ export type PeerMessage =
   /** Sent before closing a connection, with the reason. */
   | { readonly type: 'refuse'; readonly code: ErrorCode; readonly message: string }
   /**
-   * Asks to be admitted as a member. Sent in place of `hello` by a node that is not a member yet, or has long had no
-   * leader. The answer is `admitted` if the node is a member, otherwise `refuse`; then the connection ends. Members
-   * forward this message to each other.
+   * A request to join the cluster. A node sends it instead of `hello` if it is not a member yet, or has had no leader
+   * for a long time. The receiver answers `admitted` if the node is a member and `refuse` otherwise, and the connection
+   * is closed. Members forward this request to each other, so that it reaches the leader.
    */
   | PlaceWanted
   /** Tells the receiver that it is a member: `membership` is committed at `index` and contains the receiver. */
@@ -32,63 +32,67 @@ export type PeerMessage =
       readonly index: LogIndex;
     }
   /**
-   * The record that founds the cluster. The founder, the node with the smallest id, sends it to every voter of a new
-   * cluster, and any member sends it to voters that missed it.
+   * Carries the cluster's founding record: its id and first voters. When a cluster is created, the node with the
+   * smallest id sends this message to every voter. Later, any member sends it to voters that missed it.
    */
   | { readonly type: 'genesis'; readonly genesis: Genesis }
   | { readonly type: 'raft'; readonly message: Message }
-  /** A follower forwards its clients' writes to the leader, with one message for all writes of a turn. */
+  /** A follower forwards its clients' writes to the leader. All writes of one event-loop turn share one message. */
   | { readonly type: 'forward'; readonly batch: number; readonly requests: readonly EncodedRequest[] }
   /**
    * Answers `forward` with one result per request, in order: the request's position in the leader's log, or why it was
    * refused.
    */
   | { readonly type: 'forwarded'; readonly batch: number; readonly results: readonly ForwardResult[] }
-  /** A follower asks for a read index for all reads that were waiting when this was sent. */
+  /** A follower asks the leader for a read index. One request covers all reads that are waiting when it is sent. */
   | { readonly type: 'readIndex'; readonly batch: number }
   | { readonly type: 'readIndexReply'; readonly batch: number; readonly index: LogIndex | null }
   /**
-   * Asks for a snapshot; sent by a node that lacks compacted entries. `begun` lists the snapshots of which the sender
-   * already has a part. If the receiver has no snapshot that includes the index `least`, it makes one. The answer is
-   * `snapshot`.
+   * Asks a peer for a snapshot, because log entries that the sender needs were compacted. The snapshot must include the
+   * log index `least`; the peer creates a new snapshot if necessary. `begun` lists the snapshots that the sender has
+   * partly downloaded. The answer is a `snapshot` message.
    */
   | { readonly type: 'snapshotWanted'; readonly begun: readonly string[]; readonly least: LogIndex }
-  /** Offers a snapshot: one that the requester has partly fetched if possible, else the newest; null if none exists. */
+  /**
+   * Answers `snapshotWanted` with a snapshot's manifest; null if the sender has no snapshot. The sender prefers a
+   * snapshot that the requester has partly downloaded, and otherwise offers its newest snapshot.
+   */
   | { readonly type: 'snapshot'; readonly manifest: SnapshotManifest | null }
   /**
-   * Requests a part of a snapshot. A part is a quarter of a chunk, because large messages delay heartbeats. Parts are
-   * answered in order.
+   * Requests one part of a snapshot. A part is a quarter of a checksummed chunk, because larger messages would delay
+   * heartbeats. The requests are answered in order.
    */
   | { readonly type: 'partWanted'; readonly id: string; readonly part: number }
   /** A part of a snapshot, in answer to `partWanted`. `bytes` is null if the sender no longer has the snapshot. */
   | { readonly type: 'part'; readonly id: string; readonly part: number; readonly bytes: Bytes | null }
   /**
-   * The number of writes on the sender's disk since its data directory was created. The first message on each
-   * connection, and repeated regularly.
+   * Reports how many durable writes the sender has made since its data directory was created. Peers remember the count,
+   * to detect a node that restarts on an old copy of its directory. Sent on connecting, and then periodically.
    */
   | { readonly type: 'durableWrites'; readonly writes: number }
-  /** Tells the receiver that it once reported `writes` durable writes and now reports fewer, so it has lost data. */
+  /** Notifies the receiver that it has lost data: it once reported `writes` durable writes, and now reports fewer. */
   | { readonly type: 'rememberedWrites'; readonly writes: number }
   /**
-   * Sent by a leader to a follower that no longer has entries which it acknowledged. The follower's data directory is
-   * most likely an older copy.
+   * A leader notifies a follower that the follower has lost log entries which it had acknowledged. Most likely, the
+   * follower was started on an old copy of its data directory.
    */
   | { readonly type: 'youForgot' }
   /**
-   * The digest of the sender's state after the entry `at`, which is the first entry in a second of cluster time. The
-   * receiver ignores a digest whose `format` differs from its own.
+   * The hash of the sender's state after applying the log entry `at`, for detecting divergence. `at` is the first entry
+   * whose timestamp falls in a new second. The receiver ignores the hash if `format` differs from its own.
    */
   | { readonly type: 'stateDigest'; readonly format: number; readonly at: Position; readonly digest: string }
   /** Reports whether the sender is short of disk space or memory. Repeated for as long as the shortage lasts. */
   | { readonly type: 'space'; readonly of: Resource; readonly isShort: boolean }
-  /** Shows that an otherwise silent connection works. */
+  /** A keepalive, sent when the connection is otherwise idle. */
   | { readonly type: 'ping' }
   /**
    * A fragment of a large frame, which is split so that it does not delay other messages. Fragments are sent in order.
    */
   | { readonly type: 'piece'; readonly bytes: Bytes; readonly isLast: boolean }
   /**
-   * Reports that the sender has received more fragments of a large frame since the last heartbeat, but not the last.
+   * A keepalive that the sender transmits while it is receiving a large, fragmented frame. It shows that the transfer
+   * is making progress, although Raft heartbeats are queued behind that frame.
    */
   | { readonly type: 'arriving' };
 
@@ -98,43 +102,43 @@ export interface PlaceWanted {
   /** The id of the node's cluster, or of its former cluster if its data was lost; null if unknown. */
   readonly clusterId: string | null;
   readonly nodeId: string;
-  /** The incarnation of the node's data directory, as 32 hex digits. */
+  /** The incarnation: a random id of the node's data directory, as 32 hex digits. */
   readonly incarnation: string;
   /** The address of the node's peer port, as `host:port`. */
   readonly address: string;
   /** A log index at which the node was known to be a member; null if it has never been a member. */
   readonly memberSince: LogIndex | null;
-  /** The node's earlier incarnation, whose data was lost and which this incarnation replaces; null if unknown. */
+  /** The incarnation (random id) of the lost data directory that the node's new directory replaces; null if unknown. */
   readonly replaces: string | null;
-  /** The feature levels that the node supports. */
+  /** The range of feature levels (versions of the peer protocol and data formats) that the node supports. */
   readonly levelMin: number;
   readonly levelMax: number;
 }
 
 export interface PeerHello {
   readonly type: 'hello';
-  /** The feature levels that the sender supports. */
+  /** The range of feature levels (versions of the peer protocol and data formats) that the sender supports. */
   readonly levelMin: number;
   readonly levelMax: number;
   readonly clusterName: string;
   /** The id of the sender's cluster, as 32 hex digits; null if its data directory belongs to no cluster yet. */
   readonly clusterId: string | null;
   readonly nodeId: string;
-  /** The incarnation of the sender's data directory: 32 hex digits, drawn when the directory was created. */
+  /** The incarnation: a random id, as 32 hex digits, that the sender's data directory got when it was created. */
   readonly incarnation: string;
   /** The sorted ids of the configured voters. */
   readonly voters: readonly string[];
-  /** The node that the sender expects to reach. This detects a wrong address in `--peers`. */
+  /** The name of the node that the sender meant to connect to. A mismatch reveals a wrong address in `--peers`. */
   readonly expects: string;
-  /** The address for clients as `host:port`. */
+  /** The address at which the sender accepts clients, as `host:port`. */
   readonly client: string;
-  /** The settings that should be equal on all nodes, with their values as text. */
+  /** The sender's values, as text, of those settings that should be equal on all nodes. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
 /**
- * The record that founds a cluster. It is created once, when all listed voters are connected and none belongs to a
- * cluster. It is durable before the first vote.
+ * A cluster's founding record: its id, name and first voters. It is created once, when all configured voters are
+ * connected and none of them belongs to a cluster yet. A node persists it before its first vote.
  */
 export interface Genesis {
   readonly clusterId: string;
@@ -150,22 +154,22 @@ export interface GenesisVoter {
 
 /** The description of a snapshot. A snapshot on disk is complete only once its manifest is written. */
 export interface SnapshotManifest {
-  /** The index of the snapshot's last entry and 8 random hex digits, such as `868-54f642f3`. */
+  /** The snapshot's id: the index of its last log entry, plus 8 random hex digits, such as `868-54f642f3`. */
   readonly id: string;
   readonly clusterId: string;
   /** The position of the last log entry that the snapshot includes. */
   readonly last: Position;
   /**
-   * The term of the node when it made the snapshot. A receiver keeps the snapshot only after it has stored that term or
-   * a later one (`Raft.restore`).
+   * The Raft term that the snapshot's creator was in. A node that receives the snapshot must persist this term, or a
+   * later one, before it keeps the snapshot (`Raft.restore`).
    */
   readonly term: Term;
-  /** The membership at the last entry. */
+  /** The cluster membership as of the snapshot's last log entry. */
   readonly membership: Membership;
   readonly clusterTimeMs: number;
   readonly revision: number;
   readonly floor: number;
-  /** The digest of the state. */
+  /** The hash of the state that the snapshot contains. */
   readonly digest: string;
   readonly bytes: number;
   /** The CRC-32 of each chunk of the snapshot's data. Every chunk except the last has `SNAPSHOT_CHUNK_BYTES` bytes. */

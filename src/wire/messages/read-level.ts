@@ -4,7 +4,7 @@ import { QuorateError } from '../errors.ts';
 /** Upper limit for `maxStalenessMs`, because the protocol sends it as a signed 32-bit number. */
 const STALENESS_MS_MAX = 2 ** 31 - 1;
 
-/** Returns the name of the requested level. */
+/** Returns the name of the requested consistency level. */
 export function levelOf(wanted: WantedLevel): ReadLevel {
   return typeof wanted === 'string' ? wanted : 'bounded';
 }
@@ -16,7 +16,7 @@ export function isLinearizable(wanted: WantedLevel | ReadLevel): boolean {
 
 export const READ_LEVELS = ['linearizable', 'bounded', 'local'] as const satisfies readonly ReadLevel[];
 
-/** Validates the read level and staleness bound that a user gave, and combines them. @throws QuorateError */
+/** Validates a user's consistency level and staleness bound, and combines them into one value. @throws QuorateError */
 export function wantedLevel(level: unknown = 'linearizable', maxStalenessMs?: number): WantedLevel {
   const known = READ_LEVELS.find((each) => each === level);
   if (known === undefined) throw invalid(`level is ${READ_LEVELS.join(', ')}, not ${String(level)}`);

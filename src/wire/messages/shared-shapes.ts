@@ -1,4 +1,4 @@
-/** Shapes that both protocols use. */
+/** Wire schemas (`Shape`s) for queries, replies, errors and other values that the protocols' messages contain. */
 import type {
   AnyQuery,
   AnyQueryResult,
@@ -47,7 +47,7 @@ const ANY_SIZE = { keyBytesMax: Infinity, valueBytesMax: Infinity };
 
 const SENTENCE_LENGTH_MAX = 4_096;
 
-/** Free text, such as an error message. It is truncated when sent: longer text would make the receiver disconnect. */
+/** Free text, such as an error message. The sender truncates it, because a receiver disconnects if text is too long. */
 export const sentence: Shape<string> = {
   ...text(SENTENCE_LENGTH_MAX),
   toWire: (value) => value.slice(0, SENTENCE_LENGTH_MAX),
@@ -55,7 +55,7 @@ export const sentence: Shape<string> = {
 
 export const outcome: Shape<Outcome> = oneOf<Outcome>('applied', 'not-applied', 'unknown');
 
-/** An error code. It is sent by name, because positions in the table of codes change when codes are added. */
+/** An error code. It is sent as its name, because a numeric index would change when codes are added. */
 export const errorCode: Shape<ErrorCode> = {
   toWire: (code) => code,
   read: (from) => {
@@ -66,8 +66,8 @@ export const errorCode: Shape<ErrorCode> = {
 };
 
 /**
- * The error details that can be sent. They are optional, so they travel as pairs [number, value] in ascending order,
- * where the number is the position in this list. Add a new detail at the end, with a new protocol version.
+ * The error details that can be sent. All are optional, so each is sent as a pair [index in this list, value], sorted
+ * by index. Add new details at the end of the list, and increase the protocol version.
  */
 const DETAILS: readonly (readonly [keyof ErrorDetails, Shape<string> | Shape<number>])[] = [
   ['leader', name],
@@ -120,7 +120,8 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
 });
 
 /**
- * The keys of a get. One key more than any node accepts is decoded, so that the node notices a list that is too long.
+ * The keys of a get. Decoding stops at one key over the limit, which is enough for the node to see that the list is too
+ * long.
  */
 const keys = list(bytes, KEYS_IN_READ_MAX + 1);
 const get = { tag: 1, fields: { keys } };
@@ -163,8 +164,9 @@ const untransacted = variants<Exclude<AnyQuery, ReadTxn>>({
 });
 
 /**
- * Returns the shape of a query. A transaction is sent as encoded bytes, which `readTxn` decodes. So its steps need only
- * one codec, and its nesting does not count towards the frame's depth limit.
+ * Returns the schema of a query. A read-only transaction is sent as bytes in the format of write transactions, and
+ * `readTxn` decodes it. So transactions need only one codec, and their nesting does not count towards the frame's depth
+ * limit.
  */
 export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
   return {
@@ -250,7 +252,9 @@ export const queryResult: Shape<AnyQueryResult> = variants<AnyQueryResult>({
   sessionList: { tag: 10, fields: { sessions: list(sessionInfo), more: bool } },
 });
 
-/** The reply to the earlier request that `resolve` asked about. */
+/**
+ * The stored reply that a `resolve` operation returns. It refers to `reply` lazily, because the schema is recursive.
+ */
 const earlier: Shape<Reply> = {
   toWire: (value) => reply.toWire(value),
   read: (from) => reply.read(from),

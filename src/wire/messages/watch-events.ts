@@ -1,4 +1,4 @@
-/** Encodes the events of a watch once for all clients that watch the key. */
+/** Encodes watch events separately from their message, so that all watchers of a key can share the encoded bytes. */
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, Result } from '../frames/frame.ts';
@@ -28,7 +28,7 @@ export function encodeWatchEvents(events: readonly WatchEvent[]): Bytes {
   return packFrame(events, event);
 }
 
-/** Returns the events in their order, or the reason for closing the connection. */
+/** Decodes the events of a watch message. On failure, returns the reason; the connection must then be closed. */
 export function decodeWatchEvents(encoded: Bytes, limits: FrameLimits): Result<WatchEvent[]> {
   return unpackFrame(encoded, event, limits);
 }

@@ -1,14 +1,14 @@
 /**
- * Creates caller identities (kv/contract/caller.ts), and validates those that another node sends. A caller consists of
- * printable ASCII characters, so its length is its size in bytes and it cannot contain terminal escapes.
+ * Creates and validates callers: the strings that identify clients, such as `cert:app` (kv/contract/caller.ts). Such a
+ * string contains only printable ASCII, so its length equals its size in bytes, and it cannot contain terminal escapes.
  */
 import type { Caller, ClientCaller } from '../../kv/contract/caller.ts';
 import { networkOf } from './networks.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
 /**
- * Maximum length of a caller, in characters; longer names are truncated. A name in a certificate has at most 64
- * characters (X.520), and percent-encoding turns each into at most 12.
+ * Maximum length of a client identity such as `cert:app`, in characters; longer names are truncated. Any certificate
+ * name fits: it has at most 64 characters (X.520), and percent-encoding turns each character into at most 12.
  */
 const CALLER_LENGTH_MAX = 800;
 const CALLER = /^(?:cert|token|address):[!-~]*$/u;
@@ -19,7 +19,7 @@ export function callerNamed(kind: 'cert' | 'token', name: string): ClientCaller 
   return `${kind}:${printable(name)}`;
 }
 
-/** Returns the caller for a client that is known only by its address. Both loopback addresses give the same caller. */
+/** Returns the identity of a client that has no certificate or token. `::1` gets the same identity as `127.0.0.1`. */
 export function callerAt(address: string): ClientCaller {
   const network = networkOf(address);
   return `address:${network === '::1' ? '127.0.0.1' : printable(network)}`;

@@ -10,7 +10,7 @@ const SCHEME = 'quorate://';
 /** The URL scheme for connections over TLS. */
 const SECURE_SCHEME = 'quorates://';
 
-/** The addresses of `quorate demo`, unless other ports are given. */
+/** The default endpoints: the addresses of the local cluster that `quorate demo` starts. */
 export const DEFAULT_ENDPOINTS = `${SCHEME}127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420`;
 
 export function isSecure(url: string): boolean {
@@ -18,8 +18,8 @@ export function isSecure(url: string): boolean {
 }
 
 /**
- * Parses `quorate://a:7400,b,[::1]:7410`, or the same without the scheme. Throws INVALID_ARGUMENT with the part that is
- * wrong.
+ * Parses a list of endpoints such as `quorate://a:7400,b,[::1]:7410`. The scheme is optional. Throws INVALID_ARGUMENT
+ * with a message that names the invalid part.
  */
 export function parseEndpoints(url: string): readonly Endpoint[] {
   const scheme = [SCHEME, SECURE_SCHEME].find((each) => url.startsWith(each));

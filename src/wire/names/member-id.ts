@@ -1,14 +1,14 @@
 /**
- * A member's id consists of the name that an operator chose and the incarnation of its data directory, as in
- * `n3#5f0c…`. An empty directory does not know the votes and acknowledgements of its predecessor, so for Raft it is
- * another server with the same name. Operators, settings and certificates use only the name.
+ * A member id, such as `n3#5f0c…`, consists of the node's name and its incarnation, a random id of its data directory.
+ * A node that starts with an empty directory has forgotten its earlier votes and acknowledgements, so Raft must treat
+ * it as a different server. Operators, settings and certificates use only the name.
  */
 import type { MemberId } from '../../raft/contract/types.ts';
 
-/** Separates name and incarnation in a member id. Node names cannot contain this character. */
+/** Separates the node's name from its data directory's id in a member id. Node names cannot contain this character. */
 const SEPARATOR = '#';
 
-/** Returns the member id for a node name and the 32 hex digits of its data directory's incarnation. */
+/** Returns the member id for a node's name and its incarnation (the random id of its data directory, 32 hex digits). */
 export function memberId(name: string, incarnation: string): MemberId {
   return asMemberId(`${name}${SEPARATOR}${incarnation}`);
 }

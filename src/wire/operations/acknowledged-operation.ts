@@ -1,9 +1,9 @@
 /**
- * Encodes the operation of a request in a session together with the client's acknowledgement of earlier replies. So the
- * acknowledgement reaches every log unchanged, and requests without a session need no space for it.
+ * Prefixes an encoded operation with the client's acknowledgement of earlier replies in its session. The prefix is part
+ * of the operation's bytes, so it reaches every node's log unchanged. Requests without a session omit it.
  *
- *   offset 0   2, where an operation (operation-codec.ts) has its format, which is 1
- *          1   how far below the request's sequence number all replies are acknowledged: 2 bytes, 1 to 65,535
+ *   offset 0   1 byte: always 2. A plain operation (operation-codec.ts) begins with 1.
+ *          1   2 bytes: the request's sequence number minus the last acknowledged one; 1 to 65,535
  *          3   the operation
  *
  * An operation without this prefix acknowledges nothing. A session stores at most 1,024 replies, so 2 bytes are enough.
@@ -39,14 +39,14 @@ export function withAcknowledgement(back: number, operation: Uint8Array): Uint8A
 }
 
 export interface AcknowledgedOperation {
-  /** How many sequence numbers before this request the acknowledged replies end; null without an acknowledgement. */
+  /** The request's sequence number minus the last acknowledged sequence number; null if nothing is acknowledged. */
   readonly back: number | null;
   readonly operation: Operation;
 }
 
 /**
- * Decodes an operation with or without an acknowledgement, from `from` to `end`. Keys and values of the result are
- * views of `bytes`.
+ * Decodes the operation in the range [from, end) of `bytes`, with its optional acknowledgement prefix. Keys and values
+ * in the result are views of `bytes`.
  */
 export function decodeAcknowledged(
   bytes: Uint8Array,
@@ -77,12 +77,12 @@ export function nameOfOperation(bytes: Uint8Array): string {
   return NAMES.get(kindOf(bytes)) ?? 'write';
 }
 
-/** Whether an encoded operation targets a range of keys. Only a delete can. */
+/** Whether an encoded operation has the flag for a range of keys, which only a delete can have. */
 export function isOfRange(bytes: Uint8Array): boolean {
   return ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_RANGE) !== 0;
 }
 
-/** Whether an encoded operation is a ticket put: a put that appends the new revision to its key. */
+/** Whether an encoded operation is a put that appends its revision to its key, as a lock's waiters do (`ticket`). */
 export function isTicket(bytes: Uint8Array): boolean {
   return kindOf(bytes) === KIND.put && ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_TICKET) !== 0;
 }

@@ -1,4 +1,4 @@
-/** The type byte of each condition of a write. A condition is encoded as this byte and an 8-byte number. */
+/** Encodes and decodes the conditions of a write. Each condition is a type byte followed by an 8-byte number. */
 import type { Condition } from '../../kv/contract/operation.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
@@ -20,7 +20,7 @@ export function writeCondition(writer: ByteWriter, condition: Condition): void {
 
 const NONE: readonly Condition[] = [];
 
-/** Returns null if the bytes are not a list of conditions. */
+/** Reads a count byte and that many conditions. Returns null if there are too many, or if a condition is invalid. */
 export function decodeConditions(reader: ByteReader): readonly Condition[] | null {
   const count = reader.byte();
   if (count === 0) return NONE;

@@ -1,4 +1,4 @@
-/** The result of decoding an operation, and checks that all kinds share. */
+/** The result type for decoding an operation, and the size checks for keys and values that all operations share. */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import type { ErrorCode } from '../errors.ts';
 
@@ -20,7 +20,8 @@ export function refuse(code: ErrorCode, message: string): Refused {
 }
 
 /**
- * Returns a refusal if the key is empty or too long, else null. `more` counts bytes that are appended to a ticket key.
+ * Checks a key's length and returns a refusal, or null if the key is valid. An empty key is valid only with
+ * `emptyAllowed`. `more` is the number of bytes that the state machine will append to the key.
  */
 export function checkKey(
   key: Bytes,

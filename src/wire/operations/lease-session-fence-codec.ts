@@ -1,19 +1,19 @@
 /**
- * The bodies of operations on leases, sessions and fenced prefixes. Their header is described in operation-codec.ts.
+ * The binary format of operations on leases, sessions and fenced prefixes, after the header (operation-codec.ts).
  *
- *   leaseGrant      id (0: a new one is created), 8 bytes time to live in milliseconds, 100 to 2^40
- *   leaseRenew      2 bytes length, ids
+ *   leaseGrant      id (0: generate one), 8 bytes time to live in milliseconds (100 to 2^40)
+ *   leaseRenew      2 bytes count, ids
  *   leaseRevoke     id
- *   leaseExpire     8 bytes term, 2 bytes length, ids
- *   sessionOpen     8 bytes time to live in milliseconds, 100 to 2^40, 8 bytes secret, whose first bit is 0
- *   sessionRenew    2 bytes length, ids
+ *   leaseExpire     8 bytes term, 2 bytes count, ids
+ *   sessionOpen     8 bytes time to live in milliseconds (100 to 2^40), 8 bytes secret (highest bit 0)
+ *   sessionRenew    2 bytes count, ids
  *   sessionClose    id
- *   sessionExpire   8 bytes term, 2 bytes length, ids
- *   resolve         id, 8 bytes sequence number
- *   fenceSet        prefix, line; neither is a prefix of the other
- *   fenceRemove     prefix
+ *   sessionExpire   8 bytes term, 2 bytes count, ids
+ *   resolve         session id, 8 bytes sequence number
+ *   fenceSet        the prefix to fence, the prefix of the lock's wait queue; neither may start with the other
+ *   fenceRemove     the fenced prefix
  *
- * An id is 8 bytes, signed. A prefix or line is 2 bytes length and its bytes.
+ * An id is a signed 8-byte integer. A prefix is a 2-byte length followed by its bytes.
  */
 import type { Bytes, FenceOperation, LeaseOperation, SessionOperation } from '../../kv/contract/operation.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';

@@ -1,25 +1,25 @@
 /**
- * The format of an operation. The client encodes it once, and every log stores the same bytes. It is binary, because it
- * is the most used format.
+ * The binary format of an operation. The client encodes an operation once, and every node's log stores the same bytes.
+ * Operations have their own format instead of MessagePack, because they are the most frequently encoded data.
  *
  *   offset 0   format version    1 byte, now 1
  *          1   kind              1 byte: 1 put, 2 delete, 3 increment, 4 compact, 5 txn, 6 sessionOpen,
  *                                7 sessionRenew, 8 sessionClose, 9 sessionExpire, 10 resolve, 11 leaseGrant,
  *                                12 leaseRenew, 13 leaseRevoke, 14 leaseExpire, 15 fenceSet, 16 fenceRemove
  *          2   flags             1 byte: 1 return previous, 2 the target is a range, 4 a lease follows,
- *                                8 keep the lease, 16 a ticket: the revision is appended to the key,
- *                                32 a fence follows, 64 keep the value, which is empty here
+ *                                8 keep the lease, 16 append the revision to the key (`ticket`),
+ *                                32 a fencing token follows, 64 keep the value (the value field is then empty)
  *          3   conditions        1 byte: how many follow
  *          4   each condition    1 byte type, 8 bytes number (0 for absent and present)
- *              then  put         key, value, and 8 bytes lease, signed, not 0, if flag 4 is set
- *                    delete      key, and the end of the range if flag 2 is set
+ *              then  put         key, value; with flag 4: 8 bytes lease id, signed, not 0
+ *                    delete      key; with flag 2: the end of the range
  *                    increment   key, 8 bytes signed amount
- *                    all three   the line of the fence as a key, and 8 bytes token, if flag 32 is set
+ *                    all three   with flag 32: the lock's key prefix (encoded like a key), 8 bytes fencing token
  *                    compact     8 bytes revision
  *                    txn         see txn-codec.ts
  *                    others      see lease-session-fence-codec.ts
  *
- * A key is 2 bytes length and its bytes, a value 4 bytes length and its bytes. Numbers are big-endian. Decoded keys and
+ * A key has a 2-byte length prefix, and a value has a 4-byte length prefix. Numbers are big-endian. Decoded keys and
  * values are views of the input.
  */
 import type {
@@ -60,7 +60,7 @@ const FLAG_KEEP_VALUE = 64;
 const FLAGS_PUT = FLAG_PREVIOUS | FLAG_LEASE | FLAG_KEEP_LEASE | FLAG_FENCE | FLAG_KEEP_VALUE;
 const FLAGS_TICKET = FLAG_TICKET | FLAG_LEASE | FLAG_FENCE;
 const FLAGS_DELETE = FLAG_PREVIOUS | FLAG_RANGE | FLAG_FENCE;
-/** Number of bytes that the state machine appends to a ticket's key: the revision as 16 digits. */
+/** Number of bytes that the state machine appends to the key of a put with the `ticket` flag: a 16-digit revision. */
 const TICKET_BYTES = 16;
 const AMOUNT_BYTES = 8;
 const KEY_HEADER_BYTES = 2;
@@ -69,8 +69,8 @@ const CUT_SHORT = 'the operation is cut short, or something follows it';
 const NOT_TAKEN = 'the operation has flags or conditions that its kind does not take';
 
 /**
- * Encodes an operation. Size limits are checked by the node that decodes it. This function throws only for what the
- * format cannot represent, with KEY_TOO_LARGE, TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
+ * Encodes an operation. It does not check the configured size limits; the receiving node does. It throws only if the
+ * format cannot represent the operation, with KEY_TOO_LARGE, TOO_MANY_OPERATIONS or INVALID_ARGUMENT.
  */
 export function encodeOperation(operation: Operation): Uint8Array {
   if (operation.type === 'txn') {
@@ -116,7 +116,7 @@ export function encodeOperation(operation: Operation): Uint8Array {
   return writer.bytes;
 }
 
-/** Returns a writer that already has the first four bytes, which all operations share. */
+/** Creates a writer and writes the 4-byte header that every operation begins with. */
 function begun({ type }: Operation, flags: number, conditions: number, bytes?: number): ByteWriter {
   const writer = new ByteWriter(bytes);
   writer.byte(FORMAT);
@@ -186,7 +186,10 @@ export function decodeOperation(bytes: Uint8Array, limits: OperationLimits): Dec
   return readOperation(new ByteReader(bytes), limits);
 }
 
-/** Decodes one operation, which must fill the reader. `outer` tracks the limits of an enclosing transaction. */
+/**
+ * Decodes one operation, which must consume all of the reader's bytes. For a step of a transaction, `outer` counts the
+ * transaction's items and nesting depth, to enforce their limits.
+ */
 export function readOperation(
   reader: ByteReader,
   limits: OperationLimits,

@@ -1,4 +1,7 @@
-/** The bounds of a filter by revision, in the order of their encoding. The SDK, HTTP and the log use the same names. */
+/**
+ * The field names of a read's revision filter, in the order in which they are encoded. The SDK and the HTTP API use the
+ * same names.
+ */
 export const REVISION_BOUNDS = [
   'minModRevision',
   'maxModRevision',

@@ -1,6 +1,7 @@
 /**
- * Validates a transaction in the node that receives it, before it enters the log. The state machine detects duplicate
- * writes only among the keys that are actually changed; this check is stricter, as it covers all branches and ranges.
+ * Validates a transaction on the node that receives it, before it enters the log. The check for duplicate writes here
+ * is stricter than the state machine's check. It covers all branches and whole ranges, while the state machine sees
+ * only the keys that actually change.
  */
 import type {
   Bytes,
@@ -13,11 +14,14 @@ import type {
 import type { ErrorCode } from '../errors.ts';
 
 /**
- * Maximum number of steps that a transaction can execute, nested steps included, and separately of its comparisons. Of
- * two branches the longer counts. Each key of a `get` counts as a step.
+ * Maximum number of steps in a transaction, including nested steps. The same limit applies separately to its
+ * comparisons. Only the longer of two branches counts, and each key of a `get` counts as one step.
  */
 export const TXN_OPERATIONS_MAX = 128;
-/** Maximum nesting depth of transactions. Replies nest just as deeply, and must stay within a frame's depth limit. */
+/**
+ * Maximum nesting depth of transactions. A reply nests as deeply as its transaction, and must stay within the depth
+ * limit of a MessagePack frame.
+ */
 export const TXN_DEPTH_MAX = 4;
 
 export interface TxnFlaw {
@@ -44,7 +48,10 @@ export function checkTxn(txn: TxnOperation, operationsMax: number = TXN_OPERATIO
   return { code: 'DUPLICATE_KEY', message: `${again} writes a key that an earlier operation writes` };
 }
 
-/** Checks only a transaction's depth and numbers of steps and comparisons, which also limit read-only transactions. */
+/**
+ * Checks only a transaction's size: its nesting depth, and its numbers of steps and comparisons. These limits also
+ * apply to read-only transactions.
+ */
 export function checkTxnSize(txn: TxnOperation, operationsMax: number = TXN_OPERATIONS_MAX): TxnFlaw | null {
   const size = sizeOf(txn);
   if (size.depth > TXN_DEPTH_MAX) {
@@ -91,15 +98,18 @@ function stepsIn(step: TxnStep): number {
   return read.type === 'get' ? Math.max(1, read.keys.length) : 1;
 }
 
-/** What the transaction may write, whichever branches are taken. */
+/** All keys and ranges that a transaction may write, in any of its branches. */
 interface Writes {
   readonly keys: readonly string[];
   readonly ranges: readonly TextRange[];
-  /** The path, such as `do[1]`, of the first step that writes a key which an earlier step may have written; or null. */
+  /** The path, such as `do[1]`, of the first step that may write a key a second time; null if there is no such step. */
   readonly again: string | null;
 }
 
-/** The two branches of a transaction may write the same key, but two steps of one branch may not, as in etcd. */
+/**
+ * Collects the keys and ranges that a transaction may write, and detects duplicate writes. As in etcd, the two branches
+ * may write the same key, but two steps of one branch may not.
+ */
 function writesOf(txn: TxnOperation, place: string): Writes {
   const branches = [writesOfSteps(txn.do, `${place}do`), writesOfSteps(txn.otherwise, `${place}otherwise`)];
   return {
@@ -148,9 +158,9 @@ function writesOfStep(step: TxnStep, at: string): Writes {
 }
 
 /**
- * Placeholder for the number that will be appended to a ticket's key. It is not a byte value, so the key equals no
- * ordinary key but lies in every range that covers the whole ticket prefix. The state machine checks for conflicts with
- * the actual numbered key.
+ * A put with the `ticket` flag gets its revision appended to its key, but that revision is not known yet. This
+ * placeholder stands in for it. The placeholder is not a byte value, so the resulting key equals no ordinary key, but
+ * lies in every range that covers the key's whole prefix. The state machine later checks the real key for duplicates.
  */
 const SOME_TICKET = '\u0100';
 

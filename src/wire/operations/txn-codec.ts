@@ -1,17 +1,18 @@
 /**
- * The body of a transaction as an operation (operation-codec.ts): three lists, each with a length of 2 bytes.
+ * The binary format of a transaction, after the operation header (operation-codec.ts). It has three lists, each with a
+ * 2-byte count: the comparisons, the `do` steps and the `otherwise` steps.
  *
- *   compare   1 byte what: 1 value, 2 version, 3 createRevision, 4 modRevision, 5 lease
- *             1 byte how: 1 =, 2 !=, 3 <, 4 >
+ *   compare   1 byte field: 1 value, 2 version, 3 createRevision, 4 modRevision, 5 lease
+ *             1 byte operator: 1 =, 2 !=, 3 <, 4 >
  *             1 byte flags: 2 the target is a range
- *             key, the end of a range, and a value or 8 bytes
+ *             key, the range's end (with flag 2), and the operand: a value or an 8-byte number
  *   step      1 byte kind: 1 operation: 4 bytes length, and a put, delete, increment or transaction in its usual
  *                            format; transactions are nested at most 4 deep
- *                          2 get: 2 bytes length, keys
- *                          3 scan: 1 byte flags (2 range, 4 reverse, 8 keys only, 16 count only), key, the end of a
- *                            range, 8 bytes limit
- *                          4 past: 8 bytes revision, then a step of kind 2 or 3
- *                          5 filtered: 4 × 8 bytes bounds, then a step of kind 4
+ *                          2 get: 2 bytes count, keys
+ *                          3 scan: 1 byte flags (2 range, 4 reverse, 8 keys only, 16 count only), key, the range's
+ *                            end (with flag 2), 8 bytes limit
+ *                          4 read at a past revision: 8 bytes revision, then a step of kind 2 or 3
+ *                          5 filtered read: 4 × 8 bytes revision bounds, then a step of kind 4
  */
 import type {
   Bytes,

@@ -2,18 +2,18 @@ import { type Refused, refuse } from './decoded.ts';
 import { TXN_DEPTH_MAX, TXN_OPERATIONS_MAX } from './txn-check.ts';
 
 /**
- * Maximum number of comparisons, steps and keys that are decoded for one transaction. It is well above the permitted
- * number, so that the error for a slightly too large transaction can name its size (txn-check.ts). Without a limit, a
- * frame could hold half a million items and block a node for 0.2 s.
+ * The decoder gives up on a transaction that has more than this many comparisons, steps and keys. Without a limit, a
+ * frame could hold half a million items and block a node for 0.2 s. The limit is well above the permitted size, so that
+ * a slightly oversized transaction is still decoded, and its error can state its size (txn-check.ts).
  */
 export const TXN_ITEMS_READ_MAX: number = 8 * TXN_OPERATIONS_MAX;
 
-/** Limits how much of a transaction is decoded, including nested ones. */
+/** Counts the items and the nesting depth of a transaction while it is decoded, and enforces their limits. */
 export class TxnRoom {
   #items = 0;
   #depth = 0;
 
-  /** Enters a transaction, nested or not. Returns a refusal if the nesting is too deep; otherwise null. */
+  /** Call this before decoding a transaction or a nested one. Returns a refusal if the nesting is too deep, or null. */
   enter(): Refused | null {
     this.#depth += 1;
     if (this.#depth <= TXN_DEPTH_MAX) return null;

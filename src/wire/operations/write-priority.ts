@@ -1,16 +1,17 @@
 /**
- * Decides which writes nodes and clients refuse under overload, and which have priority. Writes that increase the
- * amount of data can wait. Writes that free something or keep something alive cannot.
+ * Classifies writes for handling overload: which writes nodes and clients may refuse, and which have priority. A write
+ * that adds data can be retried later. A write that frees something or keeps something alive must get through.
  *
- *   put, increment, txn                       may be refused   in the order of the client's requests
- *   delete, leases, fences, sessions, compact never refused    in the order of the client's requests
- *   renewals of leases and sessions           never refused    before everything else
+ *   write                                       under overload   processed
+ *   put, increment, txn                         may be refused   in the order of the client's requests
+ *   delete, leases, fences, sessions, compact   never refused    in the order of the client's requests
+ *   renewals of leases and sessions             never refused    before everything else
  *
  * Renewals have an in-flight limit of their own, as large as the limit for all other requests (`keepsAlive`).
  *
- * A write that is never refused is handled before the puts of other clients, unless both came through the same follower
- * or the write deletes many keys. It never overtakes earlier writes of its own client: if a program puts a key and then
- * deletes it without waiting in between, the key must be gone at the end.
+ * A write of the second group overtakes other clients' puts, unless it deletes many keys or came through the same
+ * follower as those puts. It never overtakes earlier writes of its own client: if a program puts a key and then deletes
+ * it without waiting in between, the key must end up deleted.
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import { kindOf } from './acknowledged-operation.ts';
@@ -35,7 +36,10 @@ export function keepsAlive(operation: Bytes): boolean {
   return isRenewal(operation) || kindOf(operation) === KIND.sessionOpen;
 }
 
-/** Whether the operation ends expired leases or sessions. The leader must propose pending renewals before it. */
+/**
+ * Whether the operation removes expired leases or sessions. The leader must propose all pending renewals before such an
+ * operation, so that a renewed lease or session does not expire.
+ */
 export function isExpiry(operation: Bytes): boolean {
   const kind = kindOf(operation);
   return kind === KIND.leaseExpire || kind === KIND.sessionExpire;

@@ -1,18 +1,18 @@
 /**
- * The format of a snapshot's rows. They are read here and written by state-writer.ts. The stream begins with its
- * format, 1 byte, now 2. Each row has 4 bytes length, 1 byte kind, and
+ * Defines the binary format of a snapshot's rows, and decodes them; state-writer.ts encodes them. The stream begins
+ * with a format version byte, now 2. Each row has a 4-byte length, a kind byte, and the fields for that kind:
  *
- *   1 scalars    applied index, cluster time, revision, floor; only the first row
- *   2 lease      id, time to live, deadline, caller
- *   3 session    id, number, time to live, deadline, the sequence number up to which replies are acknowledged, caller
- *   4 answered   id of the session, sequence number, 4 bytes length, a frame (frame.ts) of the reply, or of nil
- *   5 record     create revision, revision, version, lease, key, value
+ *   1 scalars    applied index, cluster time, revision, oldest readable revision; always and only the first row
+ *   2 lease      id, time to live, deadline, owner
+ *   3 session    secret id, public number, time to live, deadline, last acknowledged sequence number, owner
+ *   4 answered   a stored reply: session id, sequence number, and as a value a frame (frame.ts) with the reply or nil
+ *   5 record     create revision, modification revision, version, lease, key, value
  *   6 put        revision, lease, key, value
  *   7 delete     revision, key
- *   8 fence      prefix, caller, and the line as a value
+ *   8 fence      fenced prefix (as a key), owner, the key prefix of the lock (as a value)
  *
- * A key and a caller are 2 bytes length and bytes, a value 4 bytes length and its bytes, and everything else 8 bytes.
- * Numbers are big-endian, ids and leases signed.
+ * Keys and owners (client identities) have a 2-byte length prefix, and values a 4-byte length prefix. All other fields
+ * are 8-byte big-endian numbers; ids and leases are signed.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { KvRecord, Reply } from '../../kv/contract/operation.ts';
@@ -31,13 +31,14 @@ const FORMAT_BYTES = 1;
 export const LENGTH_BYTES = 4;
 
 /**
- * Maximum size of a snapshot row, in bytes. The largest row is a stored reply: up to 8 MiB of records, plus a byte for
- * each requested key that does not exist. The largest possible request, 16 MiB, can name five million keys.
+ * Maximum size of a snapshot row, in bytes. The largest row is a reply that a session stores. Such a reply has up to
+ * 8 MiB of records, plus one byte for each requested key that does not exist. A 16 MiB request can name five million
+ * keys.
  */
 export const ROW_BYTES_MAX = 32 << 20;
 /**
- * Maximum number of list elements in a stored reply; enough for a get of five million keys. A limit is needed because a
- * decoded empty list takes about fifty times its encoded size.
+ * Maximum number of MessagePack list elements in a stored reply; enough for a get of five million keys. The limit
+ * bounds memory use, because a decoded empty list takes about fifty times its encoded size.
  */
 const REPLY_ELEMENTS_MAX = 1 << 23;
 
@@ -55,7 +56,7 @@ export const KIND = {
 export const keptReply: Shape<Reply | null> = nullable<Reply>(reply);
 
 /**
- * Returns the rows of a stream that arrives in chunks of any size. Keys and values are views of the chunks.
+ * Decodes snapshot rows from a stream that arrives in chunks of any size. Keys and values are views of the chunks.
  *
  * Throws a QuorateError with CORRUPT or FORMAT_UNSUPPORTED for an invalid stream, and cannot be used after that. It
  * does not check whether the rows are consistent with each other.
@@ -67,7 +68,7 @@ export class StateRowReader {
   #expectedBytes = FORMAT_BYTES;
   #hasScalars = false;
 
-  /** Whether the stream may end here. */
+  /** Whether the bytes so far form a complete stream: at least the first row was read, and no row is half read. */
   get isDone(): boolean {
     return this.#hasScalars && this.#expected === 'length' && this.#bytes.length === 0;
   }
@@ -126,7 +127,7 @@ function decodeRow(reader: ByteReader): StateRow {
   throw corrupt(`a row of kind ${kind} is cut short, or something follows it`);
 }
 
-/** Decodes the fields of a row. The order of the properties in each object literal is the order of the bytes. */
+/** Decodes the fields of a row. Do not reorder the properties in the object literals: they are read in that order. */
 function decodeFields(reader: ByteReader, kind: number): StateRow {
   switch (kind) {
     case KIND.scalars:

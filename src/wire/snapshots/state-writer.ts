@@ -1,9 +1,12 @@
 /**
- * Writes the rows of a snapshot (state-codec.ts) into chunks. Each byte is written once, because a large state has
- * millions of rows. All chunks use the same memory, since new memory costs more than writing to it.
+ * Encodes the rows of a snapshot (state-codec.ts) into chunks of a fixed size. A large state has millions of rows, so
+ * rows are written directly into the chunk. One buffer is reused for all chunks, because allocating memory costs more
+ * than filling it.
  *
- *   ├──────────────── chunk ────────────────┤── start of the next one ──┤
- *   rows …                          the last row, without the rest of its value
+ * The buffer is longer than a chunk, so that the fields before a row's value always fit. `next` moves any overflow to
+ * the start of the buffer, and continues with the rest of the value:
+ *
+ *   ├──────────────── chunk ────────────────┤── overflow ──┤
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import type { StateRow } from '../../kv/contract/state-row.ts';
@@ -13,7 +16,7 @@ import { FORMAT, keptReply, KIND, LENGTH_BYTES, ROW_BYTES_MAX } from './state-co
 import { setUint53, UINT53_BYTES } from '../bytes/uint53.ts';
 import { encoder } from '../bytes/text-coders.ts';
 
-/** Maximum size of a row without its value, in bytes. Its key and its caller can each be up to 65,535 bytes long. */
+/** Maximum size of a snapshot row without its value, in bytes. Its key and owner can each have up to 65,535 bytes. */
 const HEAD_BYTES_MAX = 2 * 2 ** 16 + 64;
 const NOTHING: Bytes = new Uint8Array(0);
 
@@ -48,7 +51,7 @@ export class StateRowWriter {
   }
 
   write(row: StateRow): void {
-    // Write the stream's format byte before the scalars, which are always the first row.
+    // The stream begins with a format version byte. Write it before the `scalars` row, which is always the first row.
     if (row.type === 'scalars') this.#byte(FORMAT);
     const start = this.#filled;
     this.#filled += LENGTH_BYTES;
@@ -59,7 +62,7 @@ export class StateRowWriter {
     this.#fillWith(value);
   }
 
-  /** Writes the row without the value at its end, and returns that value. */
+  /** Writes all fields of the row except its trailing value, and returns that value for the caller to write. */
   #writeHead(row: StateRow): Bytes {
     this.#byte(KIND[row.type]);
     switch (row.type) {
