@@ -7,8 +7,7 @@ const VALUE = new Uint8Array(100);
 export const attack = {
   title: 'one caller that writes over a hundred connections',
   full: { connections: 100, inFlight: 100, forMs: 20_000 },
-  // With more, two processors are too little for three nodes, and honest clients wait for the processors as well.
-  small: { connections: 100, inFlight: 10, forMs: 3_000 },
+  small: { connections: 100, inFlight: 30, forMs: 3_000 },
   async run({ leader, size, localAddress, signal }) {
     const until = performance.now() + size.forMs;
     const write = async (/** @type {number} */ place) => {

@@ -9,6 +9,7 @@ import {
 } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
+import type { Caller } from '../kv/contract/caller.ts';
 import type { Call } from './contract/call.ts';
 import { refuseJson, serveJson } from './gateway/server.ts';
 import { withoutScheme } from './grpc/authority.ts';
@@ -65,19 +66,24 @@ export class EtcdAdapter {
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setNoDelay(true);
+    // The time for reading the socket is charged to the client identity of the latest call. Until the headers of the
+    // first call are parsed, only the IP address is known.
+    let caller: Caller = `address:${socket.remoteAddress}`;
+    const admitAndNote: Admit = (headers) => {
+      const sender = admit(headers);
+      if (!('code' in sender)) ({ caller } = sender);
+      return sender;
+    };
     this.#server.once('session', (session) => {
       this.#sessions.set(socket, session);
       session.setLocalWindowSize(WINDOW_BYTES);
-      session.on('stream', (stream, headers) => this.#answer(stream, headers, socket, admit));
+      session.on('stream', (stream, headers) => this.#answer(stream, headers, socket, admitAndNote));
       session.setTimeout(ANSWER_TIMEOUT_MS, () => {
         if (this.#links.isSlow(socket)) socket.destroy();
       });
     });
     socket.once('close', () => this.#sessions.delete(socket));
-    // Time for reading is normally divided fairly among authenticated clients. The client's identity is unknown until
-    // its headers are parsed, so use its IP address instead.
-    const address = `address:${socket.remoteAddress}`;
-    this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(address)));
+    this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(caller)));
   }
 
   /** Answers a request to the JSON gateway. */

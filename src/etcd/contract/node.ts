@@ -1,5 +1,6 @@
 /** The interfaces that a Quorate node provides to the etcd adapter. */
 import type { IncomingHttpHeaders } from 'node:http2';
+import type { Caller } from '../../kv/contract/caller.ts';
 import type { FrameSocket } from '../../transport/index.ts';
 import type { EtcdError } from './status.ts';
 
@@ -68,7 +69,7 @@ export interface ClusterActions {
 
 /** The client that sent a call. It is identified in the same way as a client of Quorate's own API. */
 export interface Sender {
-  readonly caller: string;
+  readonly caller: Caller;
   readonly address: string;
   /** Registers `socket` with the node as a client connection that has this sender's identity. */
   readonly connect: (socket: FrameSocket) => void;

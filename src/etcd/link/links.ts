@@ -3,12 +3,13 @@
  * connection, client identity and client address.
  */
 import type { Socket } from 'node:net';
+import type { Caller } from '../../kv/contract/caller.ts';
 import type { LocalSocket } from './local-socket.ts';
 import { NodeLink } from './node-link.ts';
 import type { Turns } from './turns.ts';
 
 interface Connecting {
-  readonly caller: string;
+  readonly caller: Caller;
   /**
    * The client's IP address, for the audit trail. Behind a proxy, clients with different addresses may share one token
    * and one TCP connection.

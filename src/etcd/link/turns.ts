@@ -3,6 +3,7 @@
  * delayed. The adapter awaits `take` before each small piece of work. Once the time budget is used up, further pieces
  * wait for a later turn, where clients are served round-robin.
  */
+import type { Caller } from '../../kv/contract/caller.ts';
 
 export interface TurnHost {
   /** Returns the time of a monotonic clock, in milliseconds. */
@@ -11,6 +12,12 @@ export interface TurnHost {
   endOfTurn(task: () => void): unknown;
   /** Returns true while more than one client is using the node. */
   isShared(): boolean;
+  /** Pauses clients that have a lasting backlog, in favour of the others. See src/server/clients/bulk-pauses.ts. */
+  readonly pauses: {
+    isPaused(caller: Caller): boolean;
+    afterPause(task: () => void): void;
+    noteBacklog(caller: Caller, turnMs: number): void;
+  };
 }
 
 /**
@@ -25,7 +32,9 @@ export class Turns {
   /** When the adapter began its work in this event-loop turn; null if it has done none yet. */
   #beganAt: number | null = null;
   /** For each client, the callbacks that resume its waiting work. The first client in the map is served next. */
-  readonly #waiting = new Map<string, Set<() => void>>();
+  readonly #waiting = new Map<Caller, Set<() => void>>();
+  /** The clients whose waiting work was resumed in this event-loop turn. */
+  readonly #served = new Set<Caller>();
 
   constructor(host: TurnHost) {
     this.#host = host;
@@ -35,28 +44,44 @@ export class Turns {
    * Resolves when the client `caller` may run its next piece of work: immediately if this event-loop turn has time
    * left, otherwise in a later turn.
    */
-  async take(caller: string): Promise<void> {
-    if (this.#waiting.size === 0 && this.#hasTime()) return;
+  async take(caller: Caller): Promise<void> {
+    if (this.#hasTime() && this.#waiting.size === 0 && !this.#host.pauses.isPaused(caller)) return;
     await new Promise<void>((resolve) => {
       this.#waiting.set(caller, (this.#waiting.get(caller) ?? new Set<() => void>()).add(resolve));
     });
   }
 
   #hasTime(): boolean {
+    const usedMs = this.#begin();
+    return usedMs < (this.#host.isShared() ? TURN_MS.shared : TURN_MS.alone);
+  }
+
+  /** Starts this event-loop turn's budget unless it is running, and returns the milliseconds that are used of it. */
+  readonly #begin = (): number => {
     const now = this.#host.now();
     if (this.#beganAt === null) {
       this.#beganAt = now;
-      this.#host.endOfTurn(() => void this.#nextTurn());
+      this.#host.endOfTurn(() => void this.#nextTurn(now));
     }
-    return now - this.#beganAt < (this.#host.isShared() ? TURN_MS.shared : TURN_MS.alone);
-  }
+    return now - this.#beganAt;
+  };
 
-  async #nextTurn(): Promise<void> {
+  async #nextTurn(lastBeganAt: number): Promise<void> {
+    const { pauses } = this.#host;
     this.#beganAt = null;
+    for (const caller of this.#served) {
+      this.#served.delete(caller);
+      if (this.#waiting.has(caller)) pauses.noteBacklog(caller, this.#host.now() - lastBeganAt);
+    }
     // Serve the clients round-robin. A client that has more work is moved to the end of the map, where this loop
     // reaches it again.
     for (const [caller, pieces] of this.#waiting) {
+      if (pauses.isPaused(caller)) {
+        pauses.afterPause(this.#begin);
+        continue;
+      }
       if (!this.#hasTime()) return;
+      this.#served.add(caller);
       const [begin] = pieces;
       this.#waiting.delete(caller);
       if (begin !== undefined) pieces.delete(begin);

@@ -11,6 +11,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, FrameSocket } from '../../transport/index.ts';
 import { clientFrameBytesMax } from '../../wire/defaults.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
+import type { BulkPauses } from './bulk-pauses.ts';
 import type { ClientMemory, Held } from './client-memory.ts';
 import { FrameIntake, type FrameSource } from './frame-intake.ts';
 import { groupByBytes } from '../contract/group-by-bytes.ts';
@@ -61,7 +62,7 @@ interface ClientPortParts {
   readonly post: (event: LoopEvent) => void;
   readonly limits: NodeLimits;
   readonly nextId: () => ConnectionId;
-  readonly clock: Pick<HostClock, 'endOfTurn'>;
+  readonly clock: HostClock;
   readonly memory: ClientMemory;
 }
 
@@ -80,12 +81,12 @@ export class ClientPort {
   /** Cancels the scheduled flush of the remaining low-priority messages; null if no flush is scheduled. */
   #cancelRest: Cancel | null = null;
 
-  constructor({ post, limits, nextId, clock: { endOfTurn }, memory }: ClientPortParts) {
+  constructor({ post, limits, nextId, clock, memory }: ClientPortParts) {
     this.#memory = memory;
     this.#post = post;
-    this.#endOfTurn = endOfTurn;
+    this.#endOfTurn = clock.endOfTurn;
     const frameBytesMax = clientFrameBytesMax(limits.requestBytesMax);
-    this.#intake = new FrameIntake({ frameBytesMax }, endOfTurn, limits.callerWeights);
+    this.#intake = new FrameIntake({ frameBytesMax }, clock, limits.callerWeights);
     this.#nextId = nextId;
   }
 
@@ -96,6 +97,10 @@ export class ClientPort {
   /** True if more than one caller (client identity) has sent frames recently. */
   get isShared(): boolean {
     return this.#intake.isShared;
+  }
+
+  get pauses(): BulkPauses {
+    return this.#intake.pauses;
   }
 
   get invalidFrames(): number {

@@ -13,6 +13,7 @@ import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
 import type { FrameLimits } from '../../wire/frames/frame.ts';
 import type { OpenFrame } from '../../wire/frames/open-frame.ts';
 import type { HostClock } from '../contract/host.ts';
+import { BulkPauses } from './bulk-pauses.ts';
 
 /**
  * The decoding budget of one event-loop turn, for `all` callers together and for `each` caller. The unit is one
@@ -54,8 +55,9 @@ interface Line {
 }
 
 export class FrameIntake {
+  readonly pauses: BulkPauses;
   readonly #limits: FrameLimits;
-  readonly #endOfTurn: HostClock['endOfTurn'];
+  readonly #clock: HostClock;
   readonly #weights: CallerWeights | undefined;
   #turn = 0;
   /** The active callers, each with the number of the event-loop turn of its last frame; the least recent first. */
@@ -66,10 +68,13 @@ export class FrameIntake {
   /** The callers that have undecoded frames, in round-robin order: the first caller is served next. */
   readonly #lines = new Map<Caller, Line>();
   #cancelNext: Cancel | null = null;
+  /** When `#next` was last scheduled. */
+  #scheduledAt = 0;
 
-  constructor(limits: FrameLimits, endOfTurn: HostClock['endOfTurn'], weights?: CallerWeights) {
+  constructor(limits: FrameLimits, clock: HostClock, weights?: CallerWeights) {
+    this.pauses = new BulkPauses(clock, weights);
     this.#limits = limits;
-    this.#endOfTurn = endOfTurn;
+    this.#clock = clock;
     this.#weights = weights;
   }
 
@@ -82,6 +87,7 @@ export class FrameIntake {
     const opened = openClientFrame(data, this.#limits);
     if (!opened.ok) return this.#condemn(source, opened.reason);
     this.#notePresent(source.caller);
+    this.pauses.noteFrame(source.caller);
     const line = this.#lines.get(source.caller);
     const waiting = line?.small.get(source) ?? line?.others.get(source);
     if (waiting !== undefined) {
@@ -95,8 +101,14 @@ export class FrameIntake {
     source.waits(data.length);
     const { small, others } = line ?? this.#newLine(source.caller);
     (data.length <= SMALL_BYTES && !isRead ? small : others).set(source, frames);
-    this.#cancelNext ??= this.#endOfTurn(this.#next);
+    this.#scheduleNext();
   }
+
+  readonly #scheduleNext = (): void => {
+    if (this.#cancelNext !== null) return;
+    this.#scheduledAt = this.#clock.now();
+    this.#cancelNext = this.#clock.endOfTurn(this.#next);
+  };
 
   #newLine(caller: Caller): Line {
     const line: Line = { small: new Map(), others: new Map() };
@@ -134,9 +146,11 @@ export class FrameIntake {
     this.#cancelNext?.();
     this.#cancelNext = null;
     this.#lines.clear();
+    this.pauses.close();
   }
 
   #hasRoomFor(caller: Caller): boolean {
+    if (this.pauses.isPaused(caller)) return false;
     return this.#spentByAll < this.#budget.all && (this.#spent.get(caller) ?? 0) < this.#shareOf(caller);
   }
 
@@ -155,7 +169,12 @@ export class FrameIntake {
       this.#serveFirst(line, line.others);
       if (line.small.size + line.others.size > 0) this.#lines.set(caller, line);
     }
-    if (this.#lines.size > 0) this.#cancelNext = this.#endOfTurn(this.#next);
+    const turnMs = this.#clock.now() - this.#scheduledAt;
+    for (const caller of this.#lines.keys()) {
+      if (this.#spent.has(caller)) this.pauses.noteBacklog(caller, turnMs);
+      if (this.pauses.isPaused(caller)) this.pauses.afterPause(this.#scheduleNext);
+      else this.#scheduleNext();
+    }
   };
 
   #serveFirst({ others }: Line, connections: Map<FrameSource, Frames>): void {

@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { EtcdAdapter, EtcdCluster, EtcdNode, Sender } from '../../etcd/index.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
+import type { BulkPauses } from '../clients/bulk-pauses.ts';
 import type { HostClock, NodeHost } from '../contract/host.ts';
 import type { ListenerHandlers, SenderOfCall } from '../contract/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
@@ -22,6 +23,7 @@ export interface EtcdOwner {
   readonly isSecure: boolean;
   /** Returns true while clients with different identities (callers) use the node. */
   readonly isShared: () => boolean;
+  readonly pauses: BulkPauses;
   status(): NodeStatus;
 }
 
@@ -83,8 +85,12 @@ export class EtcdPort implements EtcdNode {
 
   async #open(): Promise<EtcdAdapter> {
     const { EtcdAdapter: Adapter } = await import('../../etcd/index.ts');
-    const { clock, isShared, requestBytesMax } = this.#owner;
-    return new Adapter(this, { now: clock.now, endOfTurn: clock.endOfTurn, isShared }, requestBytesMax);
+    const { clock, isShared, pauses, requestBytesMax } = this.#owner;
+    return new Adapter(
+      this,
+      { now: clock.now, endOfTurn: clock.endOfTurn, isShared, pauses },
+      requestBytesMax,
+    );
   }
 
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {

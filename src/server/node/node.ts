@@ -106,6 +106,7 @@ export class RunningNode {
       logIn: host.logIn,
       clock: host.clock,
       isShared: () => this.#clients.isShared,
+      pauses: this.#clients.pauses,
       isSecure: (settings.tls ?? null) !== null,
       requestBytesMax: limits.requestBytesMax,
       status: () => this.status(),

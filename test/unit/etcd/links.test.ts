@@ -4,12 +4,18 @@ import { expect, test } from 'vitest';
 import { Links } from '../../../src/etcd/link/links.ts';
 import type { LocalSocket } from '../../../src/etcd/link/local-socket.ts';
 import { Turns } from '../../../src/etcd/link/turns.ts';
+import type { Caller } from '../../../src/kv/contract/caller.ts';
+import { BulkPauses } from '../../../src/server/clients/bulk-pauses.ts';
+import { stoppedClock } from '../../support/stopped-clock.ts';
 
 test('of a proxy with calls of many callers, only the links that were used last are kept', async () => {
-  const links = new Links(new Turns({ now: () => 0, isShared: () => false, endOfTurn: () => {} }));
+  const clock = stoppedClock();
+  const links = new Links(
+    new Turns({ ...clock, isShared: () => false, pauses: new BulkPauses(clock, undefined) }),
+  );
   const proxy = new Socket();
   const open = new Set<LocalSocket>();
-  const linkOf = (caller: string): void => {
+  const linkOf = (caller: Caller): void => {
     links.of(proxy, {
       caller,
       connect: (socket) => {
@@ -18,11 +24,11 @@ test('of a proxy with calls of many callers, only the links that were used last 
       },
     });
   };
-  linkOf('first');
+  linkOf('token:first');
   const [first] = open;
   for (let number = 0; number < 1_000; number += 1) {
     linkOf(`address:${number}`);
-    linkOf('first');
+    linkOf('token:first');
   }
   // Links report their end in a microtask.
   await Promise.resolve();

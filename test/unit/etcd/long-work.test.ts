@@ -9,6 +9,9 @@ import { Turns } from '../../../src/etcd/link/turns.ts';
 import { encodeInSteps, isLong, stringifyInSteps } from '../../../src/etcd/protobuf/long-message.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
+import { BulkPauses } from '../../../src/server/clients/bulk-pauses.ts';
+import { stoppedClock } from '../../support/stopped-clock.ts';
+import { ManualClock } from '../transport/manual-clock.ts';
 
 const small = Array.from({ length: 5_000 }, (_, at) => ({ key: Buffer.from(`k${at}`), version: at }));
 const large = { key: Buffer.from('large'), value: Buffer.alloc(1024 * 1024, 1) };
@@ -71,6 +74,7 @@ test('when the time of a turn is used up, callers get one piece of work each in 
   const turns = new Turns({
     now: () => now,
     isShared: () => false,
+    pauses: new BulkPauses(stoppedClock(), undefined),
     endOfTurn: (task) =>
       setImmediate(() => {
         turn += 1;
@@ -79,7 +83,7 @@ test('when the time of a turn is used up, callers get one piece of work each in 
   });
   const done: string[] = [];
   const work = async (caller: string): Promise<void> => {
-    await turns.take(caller);
+    await turns.take(`token:${caller}`);
     now += 4;
     done.push(`${caller} in turn ${turn}`);
   };
@@ -94,6 +98,28 @@ test('when the time of a turn is used up, callers get one piece of work each in 
     'a in turn 2',
     'a in turn 2',
   ]);
+});
+
+test('a caller with a lasting backlog is paused in favour of another one, and its work goes on afterwards', async () => {
+  const clock = new ManualClock();
+  const pauses = new BulkPauses(clock, undefined);
+  const turns = new Turns({ now: () => clock.now(), isShared: () => true, endOfTurn: setImmediate, pauses });
+  let done = 0;
+  const work = async (): Promise<void> => {
+    await turns.take('token:bulk');
+    clock.advance(2);
+    done += 1;
+    pauses.noteFrame('token:other');
+  };
+  await work();
+  const bulk = Promise.all(Array.from({ length: 39 }, work));
+  await expect.poll(() => pauses.isPaused('token:bulk')).toBe(true);
+  const before = done;
+  for (let piece = 0; piece < 10; piece += 1) await turns.take('token:other');
+  expect(done).toBe(before);
+  clock.advance(50);
+  await bulk;
+  expect([before < 40, done]).toEqual([true, 40]);
 });
 
 test('long numbers in JSON keep their digits, and one of 300,000 digits is read at once', async () => {

@@ -8,6 +8,7 @@ import { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientMemory } from '../../support/client-memory.ts';
+import { stoppedClock } from '../../support/stopped-clock.ts';
 
 const MIB = 1024 * 1024;
 
@@ -25,7 +26,7 @@ function clientWithin(bytesMax: number): {
     post: (event) => events.push(event),
     limits: DEFAULT_LIMITS,
     nextId: () => 1,
-    clock: { endOfTurn: () => () => {} },
+    clock: stoppedClock(),
     memory: clientMemory(bytesMax),
   });
   const { socket } = new NodeLink(

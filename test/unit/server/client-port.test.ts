@@ -6,6 +6,7 @@ import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messa
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientMemory } from '../../support/client-memory.ts';
+import { stoppedClock } from '../../support/stopped-clock.ts';
 
 /** A port that ignores the messages of clients. */
 function portAlone(): ClientPort {
@@ -14,7 +15,7 @@ function portAlone(): ClientPort {
     post: () => {},
     limits: DEFAULT_LIMITS,
     nextId: () => ++last,
-    clock: { endOfTurn },
+    clock: stoppedClock(endOfTurn),
     memory: clientMemory(),
   });
 }
@@ -88,7 +89,7 @@ test('a small waiting request does not keep its large frame in memory, and a lar
     post: (event) => event.type === 'clientMessages' && heard.push(...event.messages),
     limits: DEFAULT_LIMITS,
     nextId: () => 1,
-    clock: { endOfTurn },
+    clock: stoppedClock(endOfTurn),
     memory: clientMemory(),
   });
   const socket = new FullSocket();
@@ -203,12 +204,10 @@ class Crowds {
     post: () => {},
     limits: DEFAULT_LIMITS,
     nextId: () => ++this.last,
-    clock: {
-      endOfTurn: (task) => {
-        this.turns.add(task);
-        return () => this.turns.delete(task);
-      },
-    },
+    clock: stoppedClock((task) => {
+      this.turns.add(task);
+      return () => this.turns.delete(task);
+    }),
     memory: clientMemory(),
   });
   last = 0;

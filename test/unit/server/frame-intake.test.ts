@@ -10,6 +10,7 @@ import {
 } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { put } from '../kv/store.ts';
+import { ManualClock } from '../transport/manual-clock.ts';
 
 const READ = { type: 'read', timeoutMs: 5_000, level: 'linearizable', minRevision: 0 } as const;
 
@@ -20,14 +21,19 @@ function listOf<T>(length: number, item: (at: number) => T): readonly T[] {
 /** An intake, and the turns that it has requested. */
 class Intake {
   readonly #turns = new Set<() => void>();
+  readonly clock = new ManualClock();
   readonly frames: FrameIntake;
 
   constructor(weights?: CallerWeights) {
     this.frames = new FrameIntake(
       { frameBytesMax: clientFrameBytesMax(DEFAULT_LIMITS.requestBytesMax) },
-      (task) => {
-        this.#turns.add(task);
-        return () => this.#turns.delete(task);
+      {
+        now: () => this.clock.now(),
+        schedule: (delayMs, task) => this.clock.schedule(delayMs, task),
+        endOfTurn: (task) => {
+          this.#turns.add(task);
+          return () => this.#turns.delete(task);
+        },
       },
       weights,
     );
@@ -170,6 +176,59 @@ test('a caller with weight 3 gets three shares of a turn', () => {
   for (let turns = 0; turns < 6; turns += 1) intake.turn();
   // A turn has room for only two such costly requests.
   expect(three.heard.length - before[1]).toBeGreaterThan(1.5 * (one.heard.length - before[0]));
+});
+
+/**
+ * Runs the intake for a second, at one turn per millisecond, with one bulk caller that always has a backlog and another
+ * caller that sends a ping every `everyMs`. Returns the milliseconds in which the bulk caller was served.
+ */
+function servedMsBeside(everyMs: number, weights?: CallerWeights): number {
+  const intake = new Intake(weights);
+  const [bulk, other] = [new Client('token:bulk'), new Client('token:other')];
+  const frame = writes(1_000);
+  let [servedMs, pings] = [0, 0];
+  for (let ms = 1; ms <= 1_000; ms += 1) {
+    bulk.heard.length = 0;
+    if (bulk.isRead) for (let count = 0; count < 5; count += 1) intake.frames.receive(bulk, frame);
+    if (ms % everyMs === 0) {
+      intake.frames.receive(other, cheap);
+      pings += 1;
+    }
+    intake.clock.advance(1);
+    if (!intake.turn()) intake.frames.turned();
+    if (bulk.heard.length > 0) servedMs += 1;
+    expect(pings - other.heard.length).toBeLessThanOrEqual(1);
+  }
+  intake.frames.close();
+  expect(intake.clock.pending).toBe(0);
+  return servedMs;
+}
+
+test.each([
+  ['is never paused while it is alone', Number.POSITIVE_INFINITY, 1_000, 1_000],
+  ['is hardly paused beside 20 frames a second', 50, 950, 990],
+  ['is served half of the time beside a busy caller', 2, 490, 550],
+])('a caller with a lasting backlog %s', (_title, everyMs, leastMs, mostMs) => {
+  const servedMs = servedMsBeside(everyMs);
+  expect(servedMs).toBeGreaterThanOrEqual(leastMs);
+  expect(servedMs).toBeLessThanOrEqual(mostMs);
+});
+
+test('a caller with weight 4 and a lasting backlog is paused for a fifth of the time', () => {
+  expect(servedMsBeside(2, new Map([['token:bulk', 4]])) / 1_000).toBeCloseTo(0.8, 1);
+});
+
+test('a short burst does not pause its caller', () => {
+  const intake = new Intake();
+  const [burst, other] = [new Client('token:burst'), new Client('token:other')];
+  for (let ms = 0; ms < 1_000; ms += 1) {
+    intake.frames.receive(other, cheap);
+    if (ms % 50 === 10) intake.frames.receive(burst, writes(1_000));
+    intake.clock.advance(1);
+    if (!intake.turn()) intake.frames.turned();
+    expect(intake.frames.pauses.isPaused(burst.caller)).toBe(false);
+  }
+  expect(burst.heard).toHaveLength(20_000);
 });
 
 test('only the beginning of a list of keys that is too long is decoded', () => {

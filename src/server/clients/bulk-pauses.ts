@@ -1,0 +1,109 @@
+/**
+ * Pauses callers (client identities) that send more than the node can handle, so that other callers get an idle node
+ * for a part of the time. Round-robin service alone is not enough for a client that sends one request after another: a
+ * write needs several event-loop turns on several nodes, and each of these turns also carries the busy caller's work.
+ *
+ * A *bulk caller* is one that had a backlog for most of the last 50 ms. The other callers earn the pause with their
+ * frames, so the node is never idle for callers that do not use it. Linux's BFQ disk scheduler idles for the same reason.
+ *
+ *   frames of other callers   bulk callers are served   and paused for
+ *   none                      always
+ *   20 per second             50 ms                     2 ms
+ *   250 per second or more    50 ms                     50 ms, or less if the bulk callers have the greater weight
+ */
+import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
+import type { Millis } from '../../raft/contract/types.ts';
+import type { Cancel, Clock } from '../../transport/index.ts';
+
+/** How long bulk callers are served between two pauses. It is also the longest pause. */
+const WINDOW_MS = 50;
+/** A caller that has a backlog for this much of a window is a bulk caller. */
+const BACKLOG_MS_MIN = WINDOW_MS / 2;
+/** The pause that one frame of another caller earns. It is about the time that an idle cluster needs for a write. */
+const PAUSE_MS_PER_FRAME = 2;
+
+interface Usage {
+  frames: number;
+  backlogMs: Millis;
+}
+
+interface Pause {
+  readonly callers: ReadonlySet<Caller>;
+  readonly waiting: Set<() => void>;
+  readonly cancel: Cancel;
+}
+
+export class BulkPauses {
+  readonly #clock: Clock;
+  readonly #weights: CallerWeights | undefined;
+  /** What each caller did in the current window and in the pause before it. Empty while no caller has a backlog. */
+  readonly #usage = new Map<Caller, Usage>();
+  #windowEndsAt: Millis | null = null;
+  #pause: Pause | null = null;
+
+  constructor(clock: Clock, weights: CallerWeights | undefined) {
+    this.#clock = clock;
+    this.#weights = weights;
+  }
+
+  isPaused(caller: Caller): boolean {
+    return this.#pause?.callers.has(caller) ?? false;
+  }
+
+  /** Runs `task` once when the current pause ends, however often it is passed. Does nothing if there is no pause. */
+  afterPause(task: () => void): void {
+    this.#pause?.waiting.add(task);
+  }
+
+  noteFrame(caller: Caller): void {
+    if (this.#windowEndsAt === null) return;
+    this.#usageOf(caller).frames += 1;
+    this.#closeWindowIfDue(this.#windowEndsAt);
+  }
+
+  /** Records that the caller was served in an event-loop turn that took `turnMs`, and still has work waiting. */
+  noteBacklog(caller: Caller, turnMs: Millis): void {
+    this.#windowEndsAt ??= this.#clock.now() + WINDOW_MS;
+    this.#usageOf(caller).backlogMs += turnMs;
+    this.#closeWindowIfDue(this.#windowEndsAt);
+  }
+
+  close(): void {
+    this.#pause?.cancel();
+    this.#pause = null;
+  }
+
+  #usageOf(caller: Caller): Usage {
+    const usage = this.#usage.get(caller) ?? { frames: 0, backlogMs: 0 };
+    this.#usage.set(caller, usage);
+    return usage;
+  }
+
+  #closeWindowIfDue(endsAt: Millis): void {
+    const now = this.#clock.now();
+    if (now < endsAt || this.#pause !== null) return;
+    const callers = new Set<Caller>();
+    let [bulkWeight, otherWeight, otherFrames] = [0, 0, 0];
+    for (const [caller, { frames, backlogMs }] of this.#usage) {
+      if (backlogMs >= BACKLOG_MS_MIN) {
+        callers.add(caller);
+        bulkWeight += weightOf(this.#weights, caller);
+      } else {
+        otherWeight += weightOf(this.#weights, caller);
+        otherFrames += frames;
+      }
+    }
+    this.#usage.clear();
+    this.#windowEndsAt = null;
+    if (callers.size === 0 || otherFrames === 0) return;
+    const shareMs = WINDOW_MS * Math.min(1, otherWeight / bulkWeight);
+    const pauseMs = Math.ceil(Math.min(shareMs, otherFrames * PAUSE_MS_PER_FRAME));
+    this.#windowEndsAt = now + pauseMs + WINDOW_MS;
+    const waiting = new Set<() => void>();
+    const cancel = this.#clock.schedule(pauseMs, () => {
+      this.#pause = null;
+      for (const task of waiting) task();
+    });
+    this.#pause = { callers, waiting, cancel };
+  }
+}
