@@ -8,6 +8,9 @@ import { fileURLToPath } from 'node:url';
 
 import { waitFor } from './wait-for.mjs';
 
+/** The nodes share one machine, so each gets one background thread of V8, as in src/cli/demo/node-process.ts. */
+const ONE_V8_THREAD = '--v8-pool-size=1';
+
 /**
  * @typedef {{ code: number | null, signal: NodeJS.Signals | null }} Exit
  * @typedef {object} NodePlan
@@ -130,7 +133,7 @@ export class LocalNode {
   /** Starts the process without waiting for it. @param {readonly string[]} [args] instead of those it was made with */
   launch(args = this.#args) {
     if (this.#child !== null) throw new Error(`${this.id} is already running`);
-    const command = [process.execPath, this.#main, 'start', ...args];
+    const command = [process.execPath, ONE_V8_THREAD, this.#main, 'start', ...args];
     const [program = '', ...rest] =
       this.#cgroup === undefined ? command : ['/bin/sh', '-c', ENTER_AND_RUN, this.#cgroup, ...command];
     const child = spawn(program, rest, {

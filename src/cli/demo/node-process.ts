@@ -12,6 +12,11 @@ import type { NodePlan } from './ports.ts';
 
 /** The path of this program. */
 const [, MAIN = ''] = process.argv;
+/**
+ * The nodes of a demo share one machine, so each gets one background thread of V8 instead of four. On two cores, the
+ * twelve compiler threads of three new nodes would leave their event loops too little processor time.
+ */
+const ONE_V8_THREAD = '--v8-pool-size=1';
 const readySchema = v.pipe(v.string(), v.parseJson(), v.looseObject({ event: v.literal('ready') }));
 
 export interface Death {
@@ -80,7 +85,7 @@ export class NodeProcess {
     const log = openSync(this.logFile, 'a', 0o600);
     const listen = ['--client', this.client, '--peer', this.peer, '--die-with-parent'];
     // The node gets its own process group, so that Ctrl-C reaches only the demo, which then stops its nodes in order.
-    const child = spawn(process.execPath, [MAIN, 'start', ...this.#args, ...listen], {
+    const child = spawn(process.execPath, [ONE_V8_THREAD, MAIN, 'start', ...this.#args, ...listen], {
       stdio: ['ignore', 'pipe', log, 'pipe'],
       detached: true,
       env,
