@@ -135,9 +135,9 @@ test('all small requests that a connection may have in flight are read in one tu
   expect(client.isRead).toBe(true);
 });
 
-/** A frame with this many small writes. */
-function writes(count: number): Uint8Array {
-  const operation = encodeOperation(put('greedy/1', 'v'.repeat(100)));
+/** A frame with this many writes. */
+function writes(count: number, valueBytes = 100): Uint8Array {
+  const operation = encodeOperation(put('greedy/1', 'v'.repeat(valueBytes)));
   const write = { type: 'write', timeoutMs: 5_000, session: 0n, sequence: 0, operation } as const;
   return encodeClientMessages(listOf(count, (id) => ({ ...write, id: id + 1 })));
 }
@@ -185,7 +185,7 @@ test('a caller with weight 3 gets three shares of a turn', () => {
 function servedMsBeside(everyMs: number, weights?: CallerWeights): number {
   const intake = new Intake(weights);
   const [bulk, other] = [new Client('token:bulk'), new Client('token:other')];
-  const frame = writes(1_000);
+  const frame = writes(8, 200_000);
   let [servedMs, pings] = [0, 0];
   for (let ms = 1; ms <= 1_000; ms += 1) {
     bulk.heard.length = 0;
@@ -221,14 +221,15 @@ test('a caller with weight 4 and a lasting backlog is paused for a fifth of the 
 test('a short burst does not pause its caller', () => {
   const intake = new Intake();
   const [burst, other] = [new Client('token:burst'), new Client('token:other')];
+  const frame = writes(8, 200_000);
   for (let ms = 0; ms < 1_000; ms += 1) {
     intake.frames.receive(other, cheap);
-    if (ms % 50 === 10) intake.frames.receive(burst, writes(1_000));
+    if (ms % 50 === 10) intake.frames.receive(burst, frame);
     intake.clock.advance(1);
     if (!intake.turn()) intake.frames.turned();
     expect(intake.frames.pauses.isPaused(burst.caller)).toBe(false);
   }
-  expect(burst.heard).toHaveLength(20_000);
+  expect(burst.heard).toHaveLength(20 * 8);
 });
 
 test('only the beginning of a list of keys that is too long is decoded', () => {
