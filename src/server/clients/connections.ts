@@ -271,7 +271,11 @@ export class ClientConnections {
       return this.#refuse(sender, message.id, nameOfOperation(message.operation), refusal);
     if (leaderless !== null)
       return this.#send(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
-    const request = writeRequest({ ...sender, isConfined: rights !== null }, message, now);
+    const request = writeRequest(
+      { connection, caller: sender.caller, isConfined: rights !== null },
+      message,
+      now,
+    );
     this.#requests.add(request);
     this.#audit?.begins(request, sender);
     this.#writes.route(request);
