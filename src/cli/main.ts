@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { keepNextTickFast } from './fast-next-tick.ts';
 import { outliveTerminal } from './terminal/closed-terminal.ts';
 import { EXIT } from './terminal/exit-codes.ts';
 import { describeFailure } from './terminal/failure.ts';
@@ -20,6 +21,8 @@ const LAST_WORDS_MS = 5_000;
  * After the command has finished, the process is forced to exit within this time, even if a socket is still closing.
  */
 const LINGER_MS = 500;
+
+keepNextTickFast();
 
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   // The reader has closed the pipe (`quorate scan | head`) or the terminal. Stop printing, but do not treat it as an
