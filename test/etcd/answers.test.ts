@@ -366,6 +366,7 @@ test('watches', async () => {
     range,
     { ...range, prev_kv: true },
     { ...range, filters: ['NOPUT'] },
+    { ...range, filters: ['NOPUT', 'NOPUT'] },
     { ...range, start_revision: revision + 6, prev_kv: true },
     { ...range, start_revision: revision + 5 },
     { ...range, start_revision: revision + 4 },

@@ -144,7 +144,7 @@ export class OpenWatch {
     this.#forgetParts();
     if (!more) this.#revision = revision;
     this.#eventRevision = revision;
-    if (this.#request.filters.length > 1) return this.#taken(bytes);
+    if (new Set(this.#request.filters).size > 1) return this.#taken(bytes);
     const response = { watch_id: this.id, fragment: more, events };
     void this.#stream.send(revision, response).then(() => this.#taken(bytes));
   }
