@@ -107,7 +107,7 @@ export class EtcdAdapter {
     // Abort the call if its credentials expire or are revoked. Any call can last that long: it may wait for a lock, or
     // the client may send its request slowly.
     const ended = sender.follow?.(() => revoke(stream));
-    if (ended !== undefined) stream.once('close', ended);
+    if (ended !== undefined) stream.on('close', ended);
     void serveGrpc(stream, method, call, this.#requestBytesMax);
   }
 

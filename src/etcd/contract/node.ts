@@ -78,7 +78,7 @@ export interface Sender {
    * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a function
    * that stops watching. Undefined if the node itself closes the connection when the credentials become invalid.
    */
-  readonly follow?: (end: () => void) => () => void;
+  readonly follow?: ((end: () => void) => () => void) | undefined;
 }
 
 /** Authenticates a call from its headers. Returns the sender, or the error with which to refuse the call. */

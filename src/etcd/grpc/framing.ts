@@ -81,12 +81,13 @@ class Messages {
 
 /** A callback that is given the number of bytes currently buffered, for memory accounting. */
 type Held = (bytes: number) => void;
+const NOT_HELD: Held = () => {};
 
 /** Returns the messages of a request as they arrive. Throws `EtcdError`. */
 export async function* messagesIn(
   stream: Readable,
   bytesMax: number,
-  held: Held = () => {},
+  held: Held = NOT_HELD,
 ): AsyncGenerator<Uint8Array> {
   const messages = new Messages(bytesMax);
   let isEnded = false;
@@ -132,8 +133,8 @@ export async function* messagesIn(
 export async function messageIn(stream: Readable, bytesMax: number, hold: () => Held): Promise<Uint8Array> {
   const messages = new Messages(bytesMax);
   let message: Uint8Array | null = null;
-  let held: Held | null = null;
-  await new Promise<void>((resolve, reject) => {
+  let held = NOT_HELD;
+  const received = new Promise<void>((resolve, reject) => {
     stream.on('data', (chunk) => {
       if (message !== null) return;
       messages.push(bytesIn(chunk));
@@ -143,12 +144,17 @@ export async function messageIn(stream: Readable, bytesMax: number, hold: () => 
         reject(error);
       }
       if (message !== null) return resolve();
-      held ??= hold();
+      if (held === NOT_HELD) held = hold();
       held(messages.length);
     });
-    stream.once('end', resolve);
-    stream.once('close', resolve);
-  }).finally(() => held?.(0));
+    stream.on('end', resolve);
+    stream.on('close', resolve);
+  });
+  try {
+    await received;
+  } finally {
+    held(0);
+  }
   if (message !== null) return message;
   messages.end();
   throw new EtcdError(GRPC.INTERNAL, 'the request has no message');

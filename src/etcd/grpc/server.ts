@@ -1,5 +1,5 @@
 /** Serves gRPC calls on HTTP/2 streams (see https://grpc.io/docs/guides). */
-import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Call } from '../contract/call.ts';
 import { EtcdError, fromQuorate, GRPC } from '../contract/status.ts';
 import type { Format, Method, Parts } from '../methods/method.ts';
@@ -8,6 +8,9 @@ import { MalformedMessage } from '../protobuf/wire.ts';
 import { messageIn, messagesIn, PREFIX_BYTES, withPrefix } from './framing.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
+
+/** `endStream` is the default. Without it Node.js adds the property to its copy of the options, which is slow. */
+const WITH_TRAILERS = { waitForTrailers: true, endStream: false } as const;
 
 const EMPTY_PREFIX = new Uint8Array(PREFIX_BYTES);
 
@@ -78,7 +81,7 @@ function malformed(error: MalformedMessage): EtcdError {
 }
 
 function begin(stream: ServerHttp2Stream): void {
-  if (!stream.headersSent && !stream.destroyed) stream.respond(HEADERS, { waitForTrailers: true });
+  if (!stream.headersSent && !stream.destroyed) stream.respond(HEADERS, WITH_TRAILERS);
 }
 
 async function write(stream: ServerHttp2Stream, parts: Parts, { link }: Call): Promise<void> {
@@ -104,21 +107,19 @@ function finish(
 ): void {
   // Do nothing if the client has disconnected, or if the call has already been ended with an error.
   if (stream.destroyed || stream.writableEnded) return;
-  const status = {
-    'grpc-status': String(code),
-    ...(message === '' ? {} : { 'grpc-message': escaped(message) }),
-  };
+  const status: OutgoingHttpHeaders = { 'grpc-status': String(code) };
+  if (message !== '') status['grpc-message'] = escaped(message);
   if (!stream.headersSent && last === undefined) {
     stream.respond({ ...HEADERS, ...status }, { endStream: true });
     return;
   }
   begin(stream);
-  stream.once('wantTrailers', () => {
+  stream.on('wantTrailers', () => {
     stream.sendTrailers(status);
     // Close the stream explicitly, because the client may keep its sending side open.
     if (last === undefined && !stream.readableEnded) setImmediate(() => stream.close());
   });
-  if (last !== undefined) stream.once('close', last.call.link.socket.hold(last.data.length));
+  if (last !== undefined) stream.on('close', last.call.link.socket.hold(last.data.length));
   stream.end(last?.data);
 }
 

@@ -176,7 +176,8 @@ export class NodeLink {
       return id;
     }
     this.#open.set(id, open);
-    this.#send({ ...request, id });
+    // `id` comes first, because V8 11 is slow at adding a property to a copied object.
+    this.#send({ id, ...request });
     return id;
   }
 

@@ -50,7 +50,7 @@ export class EtcdPort implements EtcdNode {
     adapter.serve(socket, (headers) => {
       const sender = senderOf(headers);
       if ('code' in sender) return new EtcdError(GRPC.UNAUTHENTICATED, sender.message);
-      return { ...this.#sender(sender.caller, sender.address), follow: sender.follow };
+      return this.#sender(sender.caller, sender.address, sender.follow);
     });
   }
 
@@ -66,10 +66,11 @@ export class EtcdPort implements EtcdNode {
     adapter.answer(request, response, this.#sender(caller, address));
   }
 
-  #sender(caller: ClientCaller, address: string): Sender {
+  #sender(caller: ClientCaller, address: string, follow?: Sender['follow']): Sender {
     return {
       caller,
       address,
+      follow,
       connect: (local) => this.#owner.accept(local, caller, address),
       actions: () => ({
         ...actionsOf(this.#owner.askedBy(caller, address)),

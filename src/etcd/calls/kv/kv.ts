@@ -36,7 +36,7 @@ export async function execute<Type extends Applied['type']>(
     operation: encodeOperation(operation),
   });
   if (reply.type === 'failure') throw fromFailure(reply.failure);
-  if (hasType(reply, type)) return { ...reply, term };
+  if (hasType(reply, type)) return { term, ...reply };
   throw new QuorateError('INTERNAL', `${type} was answered with ${reply.type}`);
 }
 
@@ -44,10 +44,8 @@ export async function put(request: PutRequest, call: Call): Promise<Draft<PutRes
   const flaw = checkPut(request);
   if (flaw !== null) throw flaw;
   const reply = await execute('put', putOperation(request), call);
-  return {
-    header: headerOf(call, reply),
-    ...(request.prev_kv && reply.previous !== null ? { prev_kv: keyValue(reply.previous) } : {}),
-  };
+  const previous = request.prev_kv && reply.previous !== null ? keyValue(reply.previous) : undefined;
+  return { header: headerOf(call, reply), prev_kv: previous };
 }
 
 export function putOperation(request: PutRequest): Extract<Operation, { type: 'put' }> {

@@ -9,8 +9,8 @@ import { Snapshot } from './snapshot.ts';
 
 export async function readRange(request: RangeRequest, call: Call): Promise<Draft<RangeResponse>> {
   const snapshot = new Snapshot(call, { at: request.revision, isSerializable: request.serializable });
-  const response = await rangeIn(snapshot, request, call);
-  return { ...response, header: headerOf(call, snapshot) };
+  const { kvs, more, count } = await rangeIn(snapshot, request, call);
+  return { header: headerOf(call, snapshot), kvs, more, count };
 }
 
 /** Answers a range request by reading from `snapshot`. `request.revision` is ignored. */
