@@ -92,7 +92,9 @@ export function valueView(json: unknown, node: string, escaped: string): readonl
   const { name, modRevision, version } = readKey(record);
   const { text, isText } = readBytes(fieldsOf(record)['value']);
   const shown = text.slice(0, VALUE_CHARACTERS_SHOWN);
-  const cut = shown.length < text.length ? `, of which the beginning (${bytes(text.length)} in all)` : '';
+  // Bytes that are no text are shown as two digits each, with spaces between them.
+  const size = isText ? new TextEncoder().encode(text).length : (text.length + 1) / 3;
+  const cut = shown.length < text.length ? `, of which the beginning (${bytes(size)} in all)` : '';
   const facts = `As ${node} has it: revision ${count(modRevision)}, version ${count(version)}${isText ? '' : ', bytes'}${cut}`;
   return [el('h3', {}, name), el('pre', { tabindex: '0' }, shown), el('p', {}, facts)];
 }
