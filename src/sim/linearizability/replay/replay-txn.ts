@@ -68,11 +68,11 @@ function holds(store: TxnStore, { target, operator, operand }: Compare): boolean
   const number = operand.type === 'lease' ? operand.lease : operand.number;
   const found =
     operand.type === 'lease' ? records.map((each) => each.lease) : records.map((each) => each[operand.type]);
-  if (found.length === 0) return accepts(operator, 0, Number(number));
-  return found.every((each) => accepts(operator, Number(each), Number(number)));
+  if (found.length === 0) return accepts(operator, 0n, BigInt(number));
+  return found.every((each) => accepts(operator, BigInt(each), BigInt(number)));
 }
 
-function accepts<T extends string | number>(operator: Compare['operator'], left: T, right: T): boolean {
+function accepts<T extends string | bigint>(operator: Compare['operator'], left: T, right: T): boolean {
   if (operator === '=') return left === right;
   if (operator === '!=') return left !== right;
   return operator === '<' ? left < right : left > right;
