@@ -106,7 +106,7 @@ export function abdicateWhenStuck(core: Core, leader: Leader, now: Millis): void
     leader.abdicating = false;
     return;
   }
-  abdicate(core, leader, now, 'neither its disk nor its oldest entry has made progress');
+  abdicate(core, leader, now, 'its disk or its oldest uncommitted entry has made no progress');
 }
 
 /**

@@ -311,7 +311,9 @@ export class Listener {
   }
 
   #full(): HttpRefusal | null {
-    if (this.#closing === null && this.#webSockets.size < this.#options.connectionsMax) return null;
+    if (this.#closing !== null)
+      return { status: 503, code: 'OVERLOADED', message: 'this node is stopping; use another node' };
+    if (this.#webSockets.size < this.#options.connectionsMax) return null;
     const message = `this node has ${this.#options.connectionsMax} connections, its limit (connectionsMax); use another node`;
     return { status: 503, code: 'OVERLOADED', message };
   }
