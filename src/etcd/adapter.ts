@@ -17,7 +17,7 @@ import { PacedSocket } from './grpc/paced-socket.ts';
 import { refuse, serveGrpc } from './grpc/server.ts';
 import { etcdError } from './contract/status.ts';
 import { Links } from './link/links.ts';
-import { type TurnHost, Turns } from './link/turns.ts';
+import { SEVERAL, type TurnHost, Turns } from './link/turns.ts';
 import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
 import { OpenCall } from './open-call.ts';
 import type { Admit, EtcdNode, Sender } from './contract/node.ts';
@@ -66,12 +66,13 @@ export class EtcdAdapter {
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setNoDelay(true);
-    // The time for reading the socket is charged to the client identity of the latest call. Until the headers of the
-    // first call are parsed, only the IP address is known.
-    let caller: Caller = `address:${socket.remoteAddress}`;
+    // The time for reading the socket is charged to the client identity of its calls, or to none if a proxy sends the
+    // calls of several. Until the headers of the first call are parsed, only the IP address is known.
+    const address: Caller = `address:${socket.remoteAddress}`;
+    let caller: Caller | null = null;
     const admitAndNote: Admit = (headers) => {
       const sender = admit(headers);
-      if (!('code' in sender)) ({ caller } = sender);
+      if (!('code' in sender)) caller = caller === null || caller === sender.caller ? sender.caller : SEVERAL;
       return sender;
     };
     this.#server.once('session', (session) => {
@@ -83,7 +84,7 @@ export class EtcdAdapter {
       });
     });
     socket.once('close', () => this.#sessions.delete(socket));
-    this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(caller)));
+    this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(caller ?? address)));
   }
 
   /** Answers a request to the JSON gateway. */

@@ -27,14 +27,17 @@ export interface TurnHost {
  */
 const TURN_MS = { alone: 8, shared: 1 };
 
+/** Stands for work that is done for several clients at once. Such work is never paused. */
+export const SEVERAL: Caller = 'node';
+
 export class Turns {
   readonly #host: TurnHost;
   /** When the adapter began its work in this event-loop turn; null if it has done none yet. */
   #beganAt: number | null = null;
   /** For each client, the callbacks that resume its waiting work. The first client in the map is served next. */
   readonly #waiting = new Map<Caller, Set<() => void>>();
-  /** The clients whose waiting work was resumed in this event-loop turn. */
-  readonly #served = new Set<Caller>();
+  /** The clients that were served in this event-loop turn and still had work when its time was used up. */
+  #behind: readonly Caller[] = [];
 
   constructor(host: TurnHost) {
     this.#host = host;
@@ -45,10 +48,17 @@ export class Turns {
    * left, otherwise in a later turn.
    */
   async take(caller: Caller): Promise<void> {
-    if (this.#hasTime() && this.#waiting.size === 0 && !this.#host.pauses.isPaused(caller)) return;
+    if (this.#hasTime() && this.#isNext(caller)) return;
     await new Promise<void>((resolve) => {
       this.#waiting.set(caller, (this.#waiting.get(caller) ?? new Set<() => void>()).add(resolve));
     });
+  }
+
+  /** Returns true if the client is not paused, and all work that waits is paused. */
+  #isNext(caller: Caller): boolean {
+    const { pauses } = this.#host;
+    for (const other of this.#waiting.keys()) if (!pauses.isPaused(other)) return false;
+    return !pauses.isPaused(caller);
   }
 
   #hasTime(): boolean {
@@ -69,10 +79,9 @@ export class Turns {
   async #nextTurn(lastBeganAt: number): Promise<void> {
     const { pauses } = this.#host;
     this.#beganAt = null;
-    for (const caller of this.#served) {
-      this.#served.delete(caller);
-      if (this.#waiting.has(caller)) pauses.noteBacklog(caller, this.#host.now() - lastBeganAt);
-    }
+    for (const caller of this.#behind) pauses.noteBacklog(caller, this.#host.now() - lastBeganAt);
+    this.#behind = [];
+    const served = new Set<Caller>();
     // Serve the clients round-robin. A client that has more work is moved to the end of the map, where this loop
     // reaches it again.
     for (const [caller, pieces] of this.#waiting) {
@@ -80,8 +89,11 @@ export class Turns {
         pauses.afterPause(this.#begin);
         continue;
       }
-      if (!this.#hasTime()) return;
-      this.#served.add(caller);
+      if (!this.#hasTime()) {
+        this.#behind = [...served].filter((each) => each !== SEVERAL && this.#waiting.has(each));
+        return;
+      }
+      served.add(caller);
       const [begin] = pieces;
       this.#waiting.delete(caller);
       if (begin !== undefined) pieces.delete(begin);

@@ -68,10 +68,19 @@ export class BulkPauses {
     this.#closeWindowIfDue(this.#windowEndsAt);
   }
 
-  close(): void {
+  /** Ends a pause at once, so that paused work can finish when the node closes its connections. */
+  end(): void {
+    this.#usage.clear();
+    this.#windowEndsAt = null;
     this.#pause?.cancel();
-    this.#pause = null;
+    this.#resume();
   }
+
+  readonly #resume = (): void => {
+    const waiting = this.#pause?.waiting ?? [];
+    this.#pause = null;
+    for (const task of waiting) task();
+  };
 
   #usageOf(caller: Caller): Usage {
     const usage = this.#usage.get(caller) ?? { frames: 0, backlogMs: 0 };
@@ -99,11 +108,6 @@ export class BulkPauses {
     const shareMs = WINDOW_MS * Math.min(1, otherWeight / bulkWeight);
     const pauseMs = Math.ceil(Math.min(shareMs, otherFrames * PAUSE_MS_PER_FRAME));
     this.#windowEndsAt = now + pauseMs + WINDOW_MS;
-    const waiting = new Set<() => void>();
-    const cancel = this.#clock.schedule(pauseMs, () => {
-      this.#pause = null;
-      for (const task of waiting) task();
-    });
-    this.#pause = { callers, waiting, cancel };
+    this.#pause = { callers, waiting: new Set(), cancel: this.#clock.schedule(pauseMs, this.#resume) };
   }
 }

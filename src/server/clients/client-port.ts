@@ -56,6 +56,8 @@ interface Client {
   paused: boolean;
   /** The size of the received frames that the node's event loop has not processed yet. */
   aheadBytes: number;
+  /** The size of the messages of which only a part has arrived. */
+  partialBytes: number;
 }
 
 interface ClientPortParts {
@@ -119,7 +121,7 @@ export class ClientPort {
         condemn: (reason) => this.#condemn(client, reason),
         waits: (bytes) => {
           client.aheadBytes = bytes;
-          this.#memory.receives(client.unfinished, bytes);
+          this.#memory.receives(client.unfinished, bytes + client.partialBytes);
           readFrom(client);
         },
       },
@@ -129,11 +131,15 @@ export class ClientPort {
       closing: false,
       paused: false,
       aheadBytes: 0,
+      partialBytes: 0,
     };
     this.#clients.set(connection, client);
     this.#post({ type: 'clientOpened', connection, caller, address, isLocal: socket.isLocal });
     socket.on('message', (data, isBinary) => this.#received(client, data, isBinary));
-    socket.on('unfinished', (bytes) => this.#memory.receives(client.unfinished, bytes + client.aheadBytes));
+    socket.on('unfinished', (bytes) => {
+      client.partialBytes = bytes;
+      this.#memory.receives(client.unfinished, bytes + client.aheadBytes);
+    });
     socket.on('buffered', () => this.#buffered(connection, client));
     socket.on('close', () => {
       this.#clients.delete(connection);

@@ -46,12 +46,16 @@ export interface FrameSource {
   waits(bytes: number): void;
 }
 
-type Frames = OpenFrame<ClientMessage>[];
+/** The frames of one connection that are not completely decoded, and their total size. */
+interface Backlog {
+  readonly frames: OpenFrame<ClientMessage>[];
+  bytes: number;
+}
 
 /** The connections of one caller that have undecoded frames. Each map is in round-robin order, the next one first. */
 interface Line {
-  readonly small: Map<FrameSource, Frames>;
-  readonly others: Map<FrameSource, Frames>;
+  readonly small: Map<FrameSource, Backlog>;
+  readonly others: Map<FrameSource, Backlog>;
 }
 
 export class FrameIntake {
@@ -91,16 +95,17 @@ export class FrameIntake {
     const line = this.#lines.get(source.caller);
     const waiting = line?.small.get(source) ?? line?.others.get(source);
     if (waiting !== undefined) {
-      waiting.push(opened.value);
-      return;
+      waiting.frames.push(opened.value);
+      waiting.bytes += data.length;
+      return source.waits(waiting.bytes);
     }
-    const frames = [opened.value];
+    const backlog = { frames: [opened.value], bytes: data.length };
     const isRead = this.#hasRoomFor(source.caller);
-    if (isRead) this.#read(source, frames);
-    if (frames.length === 0) return;
+    if (isRead) this.#read(source, backlog);
+    if (backlog.frames.length === 0) return;
     source.waits(data.length);
     const { small, others } = line ?? this.#newLine(source.caller);
-    (data.length <= SMALL_BYTES && !isRead ? small : others).set(source, frames);
+    (data.length <= SMALL_BYTES && !isRead ? small : others).set(source, backlog);
     this.#scheduleNext();
   }
 
@@ -124,7 +129,7 @@ export class FrameIntake {
     this.#turn += 1;
     for (const [caller, turn] of this.#present) {
       if (this.#turn - turn <= PRESENT_TURNS) break;
-      this.#present.delete(caller);
+      if (!this.pauses.isPaused(caller)) this.#present.delete(caller);
     }
     this.#budget = this.#present.size > 1 ? SHARED : ALONE;
   }
@@ -143,10 +148,10 @@ export class FrameIntake {
   }
 
   close(): void {
+    this.pauses.end();
     this.#cancelNext?.();
     this.#cancelNext = null;
     this.#lines.clear();
-    this.pauses.close();
   }
 
   #hasRoomFor(caller: Caller): boolean {
@@ -177,31 +182,34 @@ export class FrameIntake {
     }
   };
 
-  #serveFirst({ others }: Line, connections: Map<FrameSource, Frames>): void {
+  #serveFirst({ others }: Line, connections: Map<FrameSource, Backlog>): void {
     const [first] = connections;
     if (first === undefined || !this.#hasRoomFor(first[0].caller)) return;
-    const [source, frames] = first;
+    const [source, backlog] = first;
     connections.delete(source);
-    this.#read(source, frames);
-    if (frames.length > 0) others.set(source, frames);
-    else source.waits(0);
+    this.#read(source, backlog);
+    if (backlog.frames.length > 0) others.set(source, backlog);
+    source.waits(backlog.bytes);
   }
 
-  /**
-   * Decodes `frames` and delivers their messages until the budget is used up. Removes finished frames from the array.
-   */
-  #read(source: FrameSource, frames: Frames): void {
+  /** Decodes frames and delivers their messages until the budget is used up. Finished frames leave the backlog. */
+  #read(source: FrameSource, backlog: Backlog): void {
+    const { frames } = backlog;
     for (let [frame] = frames; frame !== undefined && this.#hasRoomFor(source.caller); [frame] = frames) {
       const spent = this.#spent.get(source.caller) ?? 0;
       const part = frame.take(this.#shareOf(source.caller) - spent);
       if (!part.ok) {
         frames.length = 0;
+        backlog.bytes = 0;
         return this.#condemn(source, part.reason);
       }
       const { messages, cost } = part.value;
       this.#spent.set(source.caller, spent + cost);
       this.#spentByAll += cost;
-      if (frame.isRead) frames.shift();
+      if (frame.isRead) {
+        frames.shift();
+        backlog.bytes -= frame.bytes;
+      }
       source.receive(messages);
     }
   }

@@ -71,6 +71,10 @@ export class OpenFrame<T> {
     });
   }
 
+  get bytes(): number {
+    return this.#frame.length;
+  }
+
   get isRead(): boolean {
     return this.#left === 0;
   }

@@ -7,10 +7,12 @@ import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
+import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 
 const MIB = 1024 * 1024;
+const WRITE = { type: 'write', timeoutMs: 5_000, session: 0n, sequence: 0 } as const;
 
 /** An etcd client of a node in which clients may use this much memory. */
 function clientWithin(bytesMax: number): {
@@ -48,6 +50,16 @@ test('reads of a client wait while it has not taken its answers', () => {
   expect(events.at(-1)).toMatchObject({ type: 'clientSlow', isSlow: true });
   taken();
   expect(events.at(-1)).toMatchObject({ type: 'clientSlow', isSlow: false });
+});
+
+test('incomplete requests still count after a frame of the same client has waited', () => {
+  const { socket, terminated } = clientWithin(16 * MIB);
+  socket.request()(7 * MIB);
+  const frame = encodeClientMessages([{ ...WRITE, id: 1, operation: new Uint8Array(MIB) }]);
+  for (let count = 0; count < 2; count += 1) socket.deliver(frame);
+  expect(terminated()).toBe(false);
+  for (let count = 0; count < 2; count += 1) socket.deliver(frame);
+  expect(terminated()).toBe(true);
 });
 
 test('a client whose unread answers use too much memory is disconnected', () => {

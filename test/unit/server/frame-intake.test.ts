@@ -54,6 +54,7 @@ class Client implements FrameSource {
   readonly heard: ClientMessage[] = [];
   readonly condemned: string[] = [];
   isRead = true;
+  waitingBytes = 0;
 
   constructor(caller: Caller = 'address:10.0.0.1') {
     this.caller = caller;
@@ -69,6 +70,7 @@ class Client implements FrameSource {
 
   waits(bytes: number): void {
     this.isRead = bytes === 0;
+    this.waitingBytes = bytes;
   }
 }
 
@@ -216,6 +218,28 @@ test.each([
 
 test('a caller with weight 4 and a lasting backlog is paused for a fifth of the time', () => {
   expect(servedMsBeside(2, new Map([['token:bulk', 4]])) / 1_000).toBeCloseTo(0.8, 1);
+});
+
+test('all waiting frames of a connection are reported, also if it does not pause', () => {
+  const intake = new Intake();
+  const client = new Client();
+  const frame = writes(16, 120_000);
+  for (let count = 0; count < 5; count += 1) intake.frames.receive(client, frame);
+  const reported = new Set<number>();
+  do reported.add(client.waitingBytes / frame.length);
+  while (intake.turn());
+  expect([...reported]).toEqual([5, 4, 3, 2, 1, 0]);
+});
+
+test('work that waits for the end of a pause goes on when the intake is closed', () => {
+  const { frames, clock } = new Intake();
+  frames.pauses.noteBacklog('token:bulk', 50);
+  clock.advance(50);
+  frames.pauses.noteFrame('token:other');
+  const seen = [frames.pauses.isPaused('token:bulk')];
+  frames.pauses.afterPause(() => seen.push(frames.pauses.isPaused('token:bulk')));
+  frames.close();
+  expect([seen, clock.pending]).toEqual([[true, false], 0]);
 });
 
 test('a short burst does not pause its caller', () => {
