@@ -1,3 +1,5 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 
 /**
@@ -12,14 +14,17 @@ interface Tier {
   readonly timeoutMs: number;
   readonly group: number;
   readonly parallel: boolean;
+  /** Its files share processes and loaded modules, which halves their time. `ISOLATED` lists the exceptions. */
+  readonly shared?: true;
   /** Once, before the first file. */
   readonly setup?: string;
 }
 
 /** Patience, where no promise is measured: beside thirty other processes, on two cores, unit tests took 13 s and tidy ones 30. */
 const TIERS: readonly Tier[] = [
-  { name: 'unit', timeoutMs: 30 * SECOND, group: 0, parallel: true },
-  { name: 'property', timeoutMs: 60 * SECOND, group: 0, parallel: true },
+  { name: 'unit', timeoutMs: 30 * SECOND, group: 0, parallel: true, shared: true },
+  { name: 'property', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
+  { name: 'isolated', timeoutMs: 60 * SECOND, group: 0, parallel: true },
   { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true },
   { name: 'browser', timeoutMs: 30 * SECOND, group: 0, parallel: true },
   { name: 'sim', timeoutMs: 900 * SECOND, group: 1, parallel: false, setup: './test/sim/global-setup.ts' },
@@ -50,6 +55,21 @@ const TIERS: readonly Tier[] = [
  */
 const ASKED_FOR = ['matrix', 'soak', 'audit', 'deploy', 'programs'];
 
+/** Files of the shared tiers that need a process of their own: they replace modules or globals, or measure memory. */
+const ISOLATED = TIERS.filter(({ shared }) => shared)
+  .flatMap(({ name }) => testFilesOf(name))
+  .filter((file) =>
+    /\bvi\.(?:mock|resetModules|spyOn|stub|useFakeTimers)|expose-gc|memoryUsage/u.test(
+      readFileSync(path.join(import.meta.dirname, file), 'utf8'),
+    ),
+  );
+
+function testFilesOf(tier: string): readonly string[] {
+  return readdirSync(path.join(import.meta.dirname, 'test', tier), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.test.ts'))
+    .map((file) => `test/${tier}/${file}`);
+}
+
 function isWanted({ name }: Tier): boolean {
   return !ASKED_FOR.includes(name) || process.argv.slice(2).some((argument) => argument.includes(name));
 }
@@ -62,7 +82,8 @@ export default defineConfig({
     projects: TIERS.filter(isWanted).map((tier) => ({
       test: {
         name: tier.name,
-        include: [`test/${tier.name}/**/*.test.ts`],
+        include: tier.name === 'isolated' ? ISOLATED : [`test/${tier.name}/**/*.test.ts`],
+        ...(tier.shared ? { isolate: false, exclude: ISOLATED } : {}),
         testTimeout: tier.timeoutMs,
         hookTimeout: tier.timeoutMs,
         fileParallelism: tier.parallel,

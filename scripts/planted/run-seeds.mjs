@@ -5,15 +5,16 @@ import { createInterface } from 'node:readline';
 
 /**
  * @typedef {import('../../src/sim/index.ts').RunResult} RunResult
- * `kinds` of faults as `quorate sim` spells them. `brokenMax`: after so many broken ones it ends.
+ * `kinds` of faults as `quorate sim` spells them.
  * @typedef {{
- *   readonly entry: string, readonly seeds: readonly number[], readonly minutes: number,
- *   readonly size?: number, readonly load?: 'full' | 'light' | 'heavy',
+ *   readonly minutes: number, readonly size?: number, readonly load?: 'full' | 'light' | 'heavy',
  *   readonly snapshots?: 'often' | 'never', readonly watches?: 'often' | 'never',
  *   readonly locks?: 'often' | 'never', readonly extras?: 'often' | 'never',
  *   readonly reads?: 'every' | 'plain', readonly kinds?: readonly string[],
- *   readonly brokenMax?: number,
- * }} Work
+ * }} Options
+ * @typedef {Options & { readonly seed: number }} Job
+ * `brokenMax`: the work ends after this many broken seeds.
+ * @typedef {Options & { readonly entry: string, readonly seeds: readonly number[], readonly brokenMax?: number }} Work
  * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs: number }} Held
  * @typedef {{
  *   readonly type: 'broken', readonly seed: number, readonly breach: string, readonly message: string,
@@ -31,61 +32,65 @@ const HEAP_MB_MAX = 1_024;
  */
 const SILENCE_MS_MAX = 300_000;
 
+/** A process that runs one seed after another. Later seeds run faster, because V8 has compiled the code by then. */
+export class SeedProcess {
+  #child;
+  #lines;
+  #ended;
+  #complaint = '';
+
+  /** @param {string} entry `quorate/testing` of a build */
+  constructor(entry) {
+    const args = [`--max-old-space-size=${HEAP_MB_MAX}`, '--max-semi-space-size=64', CHILD, entry];
+    this.#child = spawn(process.execPath, args);
+    this.#ended = new Promise((resolve) => this.#child.once('close', resolve));
+    // A write fails if the process has ended. `run` reports that.
+    this.#child.stdin.on('error', () => {});
+    this.#child.stderr.setEncoding('utf8').on('data', (text) => {
+      this.#complaint = (this.#complaint + text).slice(-2_000);
+    });
+    this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
+  }
+
+  /** The outcome is `stuck` if the process ends or hangs; it then runs no more seeds. @param {Job} job @returns {Promise<Outcome>} */
+  async run(job) {
+    const silence = setTimeout(() => {
+      this.#complaint = `it printed nothing for ${SILENCE_MS_MAX / 1_000} s`;
+      this.#child.kill('SIGKILL');
+    }, SILENCE_MS_MAX);
+    this.#child.stdin.write(`${JSON.stringify(job)}\n`);
+    const line = await this.#lines.next();
+    clearTimeout(silence);
+    if (line.done !== true) return JSON.parse(line.value);
+    await this.#ended;
+    return { type: 'stuck', seed: job.seed, why: this.#complaint };
+  }
+
+  async close() {
+    this.#child.kill();
+    await this.#ended;
+  }
+}
+
 /**
  * Returns the outcomes in the order of the seeds. If the process ended or hung during a seed, that is the last one,
  * with the outcome `stuck`.
- * @param {Work} work @param {{ onOutcome?: (outcome: Outcome) => void, silenceMsMax?: number }} [options]
- * @returns {Promise<readonly Outcome[]>}
+ * @param {Work} work @returns {Promise<readonly Outcome[]>}
  */
-export async function runSeeds(work, { onOutcome = () => {}, silenceMsMax = SILENCE_MS_MAX } = {}) {
-  const args = [
-    `--max-old-space-size=${HEAP_MB_MAX}`,
-    '--max-semi-space-size=64',
-    CHILD,
-    JSON.stringify(work),
-  ];
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-  const ended = new Promise((resolve) => child.once('close', resolve));
-  let complaint = '';
-  child.stderr.setEncoding('utf8').on('data', (text) => {
-    complaint = (complaint + text).slice(-2_000);
-  });
-  const silence = setTimeout(() => {
-    complaint = `it printed nothing for ${silenceMsMax / 1_000} s`;
-    child.kill('SIGKILL');
-  }, silenceMsMax);
+export async function runSeeds({ entry, seeds, brokenMax = Infinity, ...options }) {
+  const runner = new SeedProcess(entry);
   /** @type {Outcome[]} */
   const outcomes = [];
-  /** @type {number | null} */
-  let under = null;
-  for await (const line of createInterface({ input: child.stdout })) {
-    silence.refresh();
-    const told = JSON.parse(line);
-    under = told.type === 'begins' ? told.seed : null;
-    if (told.type === 'begins') continue;
-    outcomes.push(told);
-    onOutcome(told);
+  for (const seed of seeds) {
+    const outcome = await runner.run({ seed, ...options });
+    outcomes.push(outcome);
+    if (outcome.type === 'stuck' || outcomes.filter(({ type }) => type !== 'held').length >= brokenMax) break;
   }
-  const code = await ended;
-  clearTimeout(silence);
-  if (under !== null) outcomes.push({ type: 'stuck', seed: under, why: complaint });
-  else if (code !== 0) throw new Error(`the process that runs seeds ended with ${code}: ${complaint}`);
+  await runner.close();
   return outcomes;
 }
 
 /** @param {number} from @param {number} count @returns {readonly number[]} */
 export function seedRange(from, count) {
   return Array.from({ length: count }, (_, i) => (from + i) >>> 0);
-}
-
-/**
- * Distributes the seeds over this number of processes.
- * @param {Work} work @param {number} processes @returns {Promise<readonly Outcome[]>} in no particular order
- */
-export async function runSeedsBeside(work, processes) {
-  const hands = Array.from({ length: processes }, (_, hand) =>
-    work.seeds.filter((_seed, place) => place % processes === hand),
-  );
-  const outcomes = await Promise.all(hands.map((seeds) => runSeeds({ ...work, seeds })));
-  return outcomes.flat();
 }

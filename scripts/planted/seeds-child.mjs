@@ -1,43 +1,34 @@
-/** Runs seeds on a build, and prints the outcome of each as a JSON line. Started by run-seeds.mjs. */
-/** @type {import('./run-seeds.mjs').Work} */
-const {
-  entry,
-  seeds,
-  minutes,
-  size,
-  load,
-  snapshots,
-  reads,
-  watches,
-  locks,
-  extras,
-  kinds,
-  brokenMax = Infinity,
-} = JSON.parse(process.argv[2] ?? '');
+/**
+ * Runs seeds on the build whose `quorate/testing` is its argument. Reads one job in each line of standard input, and
+ * prints each outcome as a line of JSON. Started by run-seeds.mjs.
+ */
+import { createInterface } from 'node:readline';
+
 /** @type {typeof import('../../src/sim/index.ts')} */
-const { HARM_KINDS, runSeed } = await import(entry);
+const { HARM_KINDS, runSeed } = await import(process.argv[2] ?? '');
 
-const plan = {
-  durationMs: minutes * 60_000,
-  ...(size === undefined ? {} : { size }),
-  ...(load === undefined ? {} : { load }),
-  ...(snapshots === undefined ? {} : { snapshots }),
-  ...(reads === undefined ? {} : { reads }),
-  ...(watches === undefined ? {} : { watches }),
-  ...(locks === undefined ? {} : { locks }),
-  ...(extras === undefined ? {} : { extras }),
-  ...(kinds === undefined ? {} : { kinds: kinds.map(kindOf) }),
-};
-
-let broken = 0;
-for (const seed of seeds) {
-  process.stdout.write(`${JSON.stringify({ type: 'begins', seed })}\n`);
+for await (const line of createInterface({ input: process.stdin })) {
+  /** @type {import('./run-seeds.mjs').Job} */
+  const job = JSON.parse(line);
   const before = process.cpuUsage();
-  const verdict = await runSeed(seed, { plan });
+  const verdict = await runSeed(job.seed, { plan: planOf(job) });
   const { user, system } = process.cpuUsage(before);
-  process.stdout.write(`${JSON.stringify({ ...told(seed, verdict), cpuMs: (user + system) / 1_000 })}\n`);
-  if (verdict.type !== 'held') broken += 1;
-  if (broken >= brokenMax) break;
+  process.stdout.write(`${JSON.stringify({ ...told(job.seed, verdict), cpuMs: (user + system) / 1_000 })}\n`);
+}
+
+/** @param {import('./run-seeds.mjs').Options} options */
+function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras, kinds }) {
+  return {
+    durationMs: minutes * 60_000,
+    ...(size === undefined ? {} : { size }),
+    ...(load === undefined ? {} : { load }),
+    ...(snapshots === undefined ? {} : { snapshots }),
+    ...(reads === undefined ? {} : { reads }),
+    ...(watches === undefined ? {} : { watches }),
+    ...(locks === undefined ? {} : { locks }),
+    ...(extras === undefined ? {} : { extras }),
+    ...(kinds === undefined ? {} : { kinds: kinds.map(kindOf) }),
+  };
 }
 
 /** @param {string} name */

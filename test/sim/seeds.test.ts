@@ -1,52 +1,97 @@
-import { expect, inject, test } from 'vitest';
-import { runSeedsBeside, seedRange } from '../../scripts/planted/run-seeds.mjs';
-import type { Outcome } from '../../scripts/planted/run-seeds.mjs';
+/**
+ * Seeds that the unchanged code must pass. They are the same each time, so that a failure can be attributed to a change;
+ * `quorate sim` uses new ones. All run in the same two processes, because V8 needs long to compile the simulator.
+ */
+import { afterAll, expect, inject, test } from 'vitest';
+import { SeedProcess, seedRange } from '../../scripts/planted/run-seeds.mjs';
+import type { Held, Job, Options } from '../../scripts/planted/run-seeds.mjs';
 import { HARM_KINDS, Tally } from '../../src/sim/index.ts';
-import { complaintsOf, resultsOf } from './outcomes.ts';
+import { REGRESSIONS } from './regressions.ts';
+import { TRIED_BUGS } from './tried-bugs.ts';
 
-const FULL = 6;
-/** A light load takes less time, so more seeds are possible. */
-const LIGHT = 24;
-/** A light load with bounded and lease reads. */
-const EVERY_LEVEL = 8;
-/** A load with hundreds of concurrent keys, clients that do not read, and full disks. */
-const HEAVY = 2;
 const MINUTES = 2;
-const PROCESSES = 2;
+const FULL = jobs(1, 6, { minutes: MINUTES });
+/** A light load takes less time, so more seeds are possible. */
+const LIGHT = jobs(1_001, 24, { minutes: MINUTES, load: 'light' });
+/** A light load with bounded reads. */
+const EVERY_LEVEL = jobs(2_001, 8, { minutes: MINUTES, load: 'light', reads: 'every' });
+/** A load with hundreds of concurrent keys, clients that do not read, and full disks. */
+const HEAVY = jobs(3_005, 2, { minutes: MINUTES, load: 'heavy' });
+const REPEATED = jobs(1_001, 12, { minutes: 0.5, load: 'light' });
 
-/** Uses the same seeds each time, so that a failure can be attributed to a change. `quorate sim` uses new ones. */
-test(`${FULL} seeds under full load and ${LIGHT} under a light one pass for ${MINUTES} simulated minutes each, with every kind of fault`, async () => {
-  const work = { entry: inject('soundEntry'), minutes: MINUTES };
-  const full = await runSeedsBeside({ ...work, seeds: seedRange(1, FULL) }, PROCESSES);
-  const light = await runSeedsBeside({ ...work, seeds: seedRange(1_001, LIGHT), load: 'light' }, PROCESSES);
-  const levels = { load: 'light', reads: 'every' } as const;
-  const every = await runSeedsBeside({ ...work, seeds: seedRange(2_001, EVERY_LEVEL), ...levels }, PROCESSES);
-  const heavy = await runSeedsBeside({ ...work, seeds: seedRange(3_005, HEAVY), load: 'heavy' }, PROCESSES);
-  const outcomes = [...full, ...light, ...every, ...heavy];
-  const tally = tallyOf(outcomes);
-  process.stdout.write(`${described(tally, outcomes)}\n`);
-
-  expect([
-    ...complaintsOf(full, MINUTES),
-    ...complaintsOf(light, MINUTES, ' --load light'),
-    ...complaintsOf(every, MINUTES, ' --load light --reads every'),
-    ...complaintsOf(heavy, MINUTES, ' --load heavy'),
-  ]).toEqual([]);
-  expect(outcomes).toHaveLength(FULL + LIGHT + EVERY_LEVEL + HEAVY);
-  // Every kind of fault must have affected a node, because otherwise it was not tested.
-  expect(HARM_KINDS.filter((kind) => !tally.faults.has(kind))).toEqual([]);
-  expect([tally.grants, tally.refusals, tally.refused].includes(0)).toBe(false);
-  expect(tally.operations).toBeGreaterThan(MINUTES * 60 * (10 * FULL + LIGHT));
-});
-
-function tallyOf(outcomes: readonly Outcome[]): Tally {
-  const tally = new Tally();
-  for (const result of resultsOf(outcomes)) tally.add(result);
-  return tally;
+function jobs(firstSeed: number, count: number, options: Options): readonly Job[] {
+  return seedRange(firstSeed, count).map((seed) => ({ seed, ...options }));
 }
 
-function described(tally: Tally, outcomes: readonly Outcome[]): string {
-  const cpuMs = outcomes.reduce((sum, each) => sum + (each.type === 'stuck' ? 0 : each.cpuMs), 0);
+/** The processes that run no seed at the moment. Vitest runs two tests at a time. */
+const idle = [new SeedProcess(inject('soundEntry')), new SeedProcess(inject('soundEntry'))];
+const passed: Held[] = [];
+
+afterAll(async () => {
+  await Promise.all(idle.map((runner) => runner.close()));
+});
+
+/** Runs the seeds in one process. Throws, with the command that repeats it, if one violates an invariant or hangs. */
+async function pass(...seeds: readonly Job[]): Promise<readonly Held[]> {
+  const runner = idle.pop() ?? new SeedProcess(inject('soundEntry'));
+  const outcomes: Held[] = [];
+  for (const job of seeds) {
+    const outcome = await runner.run(job);
+    if (outcome.type !== 'held') {
+      await runner.close();
+      throw new Error(
+        `${commandOf(job)}\n${outcome.type === 'broken' ? outcome.message : `it did not end: ${outcome.why}`}`,
+      );
+    }
+    outcomes.push(outcome);
+  }
+  idle.push(runner);
+  return outcomes;
+}
+
+function commandOf({ size, kinds, ...options }: Job): string {
+  const flags = Object.entries({ ...options, nodes: size, faults: kinds?.join(',') });
+  return `quorate sim${flags.map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`)).join('')}`;
+}
+
+test.concurrent.for(
+  [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL].map((job) => [commandOf(job), job] as const),
+)('%s passes', async ([, job]) => void passed.push(...(await pass(job))));
+
+test.concurrent.for(REGRESSIONS)(
+  'seed $seed passes for $minutes min: $found',
+  async ({ found: _, ...job }) => {
+    passed.push(...(await pass(job)));
+  },
+);
+
+test.concurrent.for(TRIED_BUGS)('the seed of planted bug $name passes without the bug', async ({ job }) => {
+  await pass(job);
+});
+
+test('seeds have the same histories in another process and in the opposite order', async () => {
+  const [there, back] = await Promise.all([pass(...REPEATED), pass(...REPEATED.toReversed())]);
+  expect(back.map(({ result }) => result).toReversed()).toEqual(there.map(({ result }) => result));
+  // The histories must differ from each other, because a constant hash would also be equal.
+  expect(new Set(there.map(({ result }) => result.hash)).size).toBe(REPEATED.length);
+});
+
+test('the seeds of this file meet every kind of fault', () => {
+  const tally = new Tally();
+  for (const { result } of passed) tally.add(result);
+  process.stdout.write(`${described(tally)}\n`);
+  expect(HARM_KINDS.filter((kind) => !tally.faults.has(kind))).toEqual([]);
+  expect([tally.grants, tally.refusals, tally.refused].includes(0)).toBe(false);
+  expect(tally.operations).toBeGreaterThan(MINUTES * 60 * (10 * FULL.length + LIGHT.length));
+});
+
+test('the table of regressions has no duplicate rows', () => {
+  const rows = REGRESSIONS.map((row) => JSON.stringify({ ...row, found: '' }));
+  expect(new Set(rows).size).toBe(rows.length);
+});
+
+function described(tally: Tally): string {
+  const cpuMs = passed.reduce((sum, each) => sum + each.cpuMs, 0);
   const faults = [...tally.faults]
     .toSorted(([, a], [, b]) => b - a)
     .map(([kind, count]) => `${kind} ${count}`);
