@@ -16,7 +16,7 @@ import type { Decoded, OperationLimits } from './decoded.ts';
 import { refuse } from './decoded.ts';
 import { QuorateError } from '../errors.ts';
 import { FLAG_RANGE, FLAG_TICKET, readOperation } from './operation-codec.ts';
-import { KIND } from './operation-kinds.ts';
+import { KIND, kindsWith } from './operation-kinds.ts';
 
 const FORMAT = 2;
 const HEADER_BYTES = 3;
@@ -87,11 +87,11 @@ export function isTicket(bytes: Uint8Array): boolean {
   return kindOf(bytes) === KIND.put && ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_TICKET) !== 0;
 }
 
+const WITH_KEY = kindsWith('hasKey');
+
 /** Returns the key of a write to a single key, or null for other operations. */
 export function keyIn(bytes: Uint8Array): Uint8Array | null {
-  const kind = kindOf(bytes);
-  const hasOne = kind === KIND.put || kind === KIND.increment || kind === KIND.delete;
-  if (!hasOne || isOfRange(bytes)) return null;
+  if (!WITH_KEY.has(kindOf(bytes)) || isOfRange(bytes)) return null;
   const conditionsAt = startOf(bytes) + 3;
   const at = conditionsAt + 1 + (bytes[conditionsAt] ?? 0) * CONDITION_BYTES;
   const length = 256 * (bytes[at] ?? 0) + (bytes[at + 1] ?? 0);

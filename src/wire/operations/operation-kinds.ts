@@ -1,7 +1,8 @@
-/** The number of each kind of operation in the binary format. The numbers are stored in logs and must never change. */
+/** The tables with one row for each kind of operation. A new operation does not compile without its rows. */
 import type { Operation } from '../../kv/contract/operation.ts';
 import type { BareOperation } from './lease-session-fence-codec.ts';
 
+/** The number of each kind in the binary format. The numbers are stored in logs and must never change. */
 export const KIND = {
   put: 1,
   delete: 2,
@@ -20,6 +21,27 @@ export const KIND = {
   fenceSet: 15,
   fenceRemove: 16,
 } as const satisfies Record<Operation['type'], number>;
+
+interface Traits {
+  /** The operation may add data, so it may be refused under overload (write-priority.ts). */
+  readonly isDeferrable?: true;
+  /** The encoded key follows the conditions. The SDK keeps writes to the same key in order. */
+  readonly hasKey?: true;
+}
+
+const TRAITS: Readonly<Record<Exclude<Operation, BareOperation>['type'], Traits>> = {
+  put: { isDeferrable: true, hasKey: true },
+  delete: { hasKey: true },
+  increment: { isDeferrable: true, hasKey: true },
+  compact: {},
+  txn: { isDeferrable: true },
+};
+
+/** Returns the numbers of the kinds that have this trait. Lease, session and fence operations have none. */
+export function kindsWith(trait: keyof Traits): ReadonlySet<number | undefined> {
+  const numbers: Readonly<Record<string, number>> = KIND;
+  return new Set(Object.entries(TRAITS).flatMap(([type, traits]) => (traits[trait] ? [numbers[type]] : [])));
+}
 
 /** The lease, session and fence operations by kind number. They are encoded without flags and conditions. */
 export const BARE_TYPES: ReadonlyMap<number, BareOperation['type']> = new Map(

@@ -15,9 +15,9 @@
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import { kindOf } from './acknowledged-operation.ts';
-import { KIND } from './operation-kinds.ts';
+import { KIND, kindsWith } from './operation-kinds.ts';
 
-const DEFERRABLE: ReadonlySet<number | undefined> = new Set([KIND.put, KIND.increment, KIND.txn]);
+const DEFERRABLE = kindsWith('isDeferrable');
 
 export function isDeferrable(operation: Bytes): boolean {
   return DEFERRABLE.has(kindOf(operation));
