@@ -4,7 +4,7 @@ import { takeApply, onApplyFetched } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
 import type { Core } from './state/core.ts';
 import { deliver } from './dispatch.ts';
-import { onElectionTimer, onVoteDurable, speakOfElection } from './elections/election.ts';
+import { onElectionTimer, onVoteDurable, sendElectionMessages } from './elections/election.ts';
 import type { Entry } from './contract/entry.ts';
 import { fingerprintOf } from './state/fingerprint.ts';
 import { acknowledgeAppends, takeSnapshotOffer } from './replication/follower.ts';
@@ -101,7 +101,7 @@ export class Raft {
     const core = this.#core;
     const fetches: Fetch[] = [];
     const persist = takeWrite(core, now);
-    speakOfElection(core);
+    sendElectionMessages(core);
     acknowledgeAppends(core, now);
     if (core.role.kind === 'leader') new Replication(core, core.role, now, fetches).toAll();
     offerLeadership(core, now);

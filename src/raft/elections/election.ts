@@ -281,7 +281,7 @@ function countVotes(core: Core, role: Candidate, now: Millis): void {
  * Adds pending election messages to the outbox. Pre-vote requests are added at once. Vote requests and granted votes
  * are added only after this node's vote is durable.
  */
-export function speakOfElection(core: Core): void {
+export function sendElectionMessages(core: Core): void {
   switch (core.role.kind) {
     case 'preCandidate':
       if (!core.role.asked) askForPreVotes(core);

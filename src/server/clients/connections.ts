@@ -29,7 +29,7 @@ import type {
 } from '../contract/loop-io.ts';
 import { messageBytes } from '../contract/message-bytes.ts';
 import type { Meters } from '../metrics/meters.ts';
-import { checkQuery, checkRequest, type Refusal } from '../reads/request-checks.ts';
+import { checkQuery, checkRequest, type Refusal } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import { readRequest, RequestTable, writeRequest } from '../contract/requests.ts';
 import type {

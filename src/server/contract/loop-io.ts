@@ -107,8 +107,9 @@ export interface NodeLoopOptions {
   readonly limits: NodeLimits;
   /** The size limit of a log entry that batches several requests. A larger request gets an entry of its own. */
   readonly entryBytesMax: number;
-  /** The minimum of the adaptive limit of open reads or writes; `openAtFirst` is its initial value. See `Admission`. */
+  /** `Admission` limits the number of open reads, and of open writes. It never lowers these limits below this value. */
   readonly openMin: number;
+  /** The value that both limits have when the node starts. */
   readonly openAtFirst: number;
   readonly heldBytesMax: number;
   /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */

@@ -111,8 +111,8 @@ export class StateGuard {
   }
 
   /**
-   * Called when the `NodeCore` has stopped. Clears the mark of a wrong state in memory, because the next core loads a
-   * new state.
+   * Called when the `NodeCore` has stopped. Ends the quarantine: it applied to that core's state machine, and the next
+   * core loads a new one.
    */
   closed(): void {
     this.halt();

@@ -3,7 +3,7 @@ import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { EncodedRequest } from '../../wire/log/envelope.ts';
 import type { ForwardResult, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
-import { checkRequest } from '../reads/request-checks.ts';
+import { checkRequest } from '../authorization/request-checks.ts';
 import type { ReadPath } from '../reads/read-path.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { SpaceKeeper } from '../space/space-keeper.ts';

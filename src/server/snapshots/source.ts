@@ -18,8 +18,8 @@ const WAITING_MAX = 2 * PARTS_MAX;
 /** How long a snapshot is kept for a receiver after its last request. Long enough for the receiver to restart. */
 const IN_USE_MS = 60_000;
 /**
- * How long a snapshot and the log after it are kept for a receiver that has got the last part. By then the receiver is
- * replicating from this node's log.
+ * After a peer has received the last part of a snapshot, this node keeps the snapshot and the log after it for this
+ * long. The peer needs that time to install the snapshot and to resume replication.
  */
 const INSTALLED_MS = 10_000;
 

@@ -1,7 +1,7 @@
 /** The reasons why a node refuses or ends a watch. */
 import type { ChangeLog } from '../../kv/records/changes.ts';
 import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
-import { checkRange, type Refusal } from '../reads/request-checks.ts';
+import { checkRange, type Refusal } from '../authorization/request-checks.ts';
 import type { NodeLimits } from '../config/settings.ts';
 
 export type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;

@@ -8,7 +8,7 @@ import type { ConnectionId } from '../contract/loop-io.ts';
 import type { Sender } from '../contract/requests.ts';
 import { watchBytesMax } from '../config/memory.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { Refusal } from '../reads/request-checks.ts';
+import type { Refusal } from '../authorization/request-checks.ts';
 
 /** The estimated memory of one watch, without the keys of its range. */
 const WATCH_BYTES = 1_400;

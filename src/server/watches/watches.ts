@@ -20,7 +20,7 @@ import type { LeaderView } from '../contract/leader-view.ts';
 import type { ConnectionId, LoopPorts } from '../contract/loop-io.ts';
 import type { Sender } from '../contract/requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
-import type { Refusal } from '../reads/request-checks.ts';
+import type { Refusal } from '../authorization/request-checks.ts';
 import { TurnBytes } from '../reads/turn-bytes.ts';
 import { type BatchPart, type Reading, SharedParts } from './batches.ts';
 import * as costs from './costs.ts';

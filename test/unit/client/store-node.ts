@@ -2,7 +2,7 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import type { AnyQuery, Operation } from '../../../src/kv/contract/operation.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
-import { checkQuery, checkRequest } from '../../../src/server/reads/request-checks.ts';
+import { checkQuery, checkRequest } from '../../../src/server/authorization/request-checks.ts';
 import { Watches } from '../../../src/server/watches/watches.ts';
 import { ownRequest } from '../../../src/server/writes/write-batches.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';

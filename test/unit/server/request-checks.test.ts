@@ -7,7 +7,7 @@ import type {
   ReadStep,
   ReadTxn,
 } from '../../../src/kv/contract/operation.ts';
-import { checkQuery, checkRequest } from '../../../src/server/reads/request-checks.ts';
+import { checkQuery, checkRequest } from '../../../src/server/authorization/request-checks.ts';
 import { withAcknowledgement } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
