@@ -24,8 +24,9 @@ export type Damage =
    */
   | { readonly kind: 'lost batches'; readonly behind: number }
   /**
-   * Removes as many of the newest write batches as a disk can lose without the node detecting it, and `beyond` more.
-   * Also removes the snapshot files that were written since the first removed batch. Other files are left unchanged.
+   * Removes the newest write batches. Their number is `beyond` plus the most batches that a disk can lose without the
+   * node detecting the loss. Also removes the snapshot files that were written since the first removed batch. Other
+   * files are left unchanged.
    */
   | { readonly kind: 'lost end'; readonly beyond: number }
   | { readonly kind: 'lost file' }
@@ -119,8 +120,9 @@ function loseTail({ journal }: Device, count: number): boolean {
 }
 
 /**
- * Removes the newest write batches: all that the watermark file (the node's count of durable batches) does not include
- * yet, and `behind` more. The node can detect only the loss of those `behind` batches.
+ * Removes the newest write batches from the log. It first removes the batches that the watermark file (the node's count
+ * of durable batches) does not count yet; the node cannot detect their loss. It then removes `behind` more batches,
+ * whose loss the node can detect.
  */
 function loseBatches(device: Device, behind: number): boolean {
   const count = unrecorded(device) + behind;

@@ -10,8 +10,9 @@ import type { Change } from './image.ts';
 
 const SMALL_BYTES_MAX = 1_024;
 /**
- * How far the watermark file (the count of durable batches) may lag behind the log, as a total weight of batches. At
- * this lag the log delays its next batch. A small batch weighs 1, and a large batch weighs `GROUP`.
+ * Limits how far the watermark file (the count of durable batches) may lag behind the log. The lag is a sum over the
+ * batches that the file does not count yet: a small batch adds 1, and a large batch adds `GROUP`. When the lag reaches
+ * this limit, the log delays its next batch.
  */
 const WINDOW = 8;
 const GROUP = WINDOW - 1;
@@ -24,8 +25,8 @@ export function unvouched(batches: readonly Change[]): number {
   let count = 1;
   let size = 0;
   while (count < batches.length) {
-    // Sum the weights of the batches before the newest batch, going backwards. The log would have delayed the newest
-    // batch if the weight of the unrecorded earlier batches had reached `WINDOW`.
+    // Walk backwards from the second newest batch and sum the batches' weights. The sum for the batches that are
+    // missing from the watermark file must be below `WINDOW`, or the log would not have written the newest batch.
     const place = batches.length - 1 - count;
     size += isSmall(batches[place - 1], batches[place]) ? 1 : GROUP;
     if (size >= WINDOW) break;
@@ -35,8 +36,8 @@ export function unvouched(batches: readonly Change[]): number {
 }
 
 /**
- * Whether a batch is small: it has few bytes and changes neither term nor vote. If that cannot be determined, the batch
- * counts as small. This errs towards removing more batches, so that the injected loss is always detectable.
+ * Whether a write batch is small: it has few bytes and changes neither term nor vote. In case of doubt the batch counts
+ * as small. The simulator then removes more batches rather than fewer, so the node can always detect the loss.
  */
 function isSmall(before: Change | undefined, batch: Change | undefined): boolean {
   if (batch?.kind !== 'batch') return true;

@@ -244,11 +244,11 @@ function leaving(message: Message): Message {
 }
 
 /**
- * Returns the message with an adjusted `sentAt` if it is an append reply.
+ * Sets `sentAt` in an append reply that is about to be delivered. Returns other messages unchanged.
  *
- * An acknowledgement is dated as recent. This is safe because its time affects only CheckQuorum. A rejection is dated
- * as old. A rejection that seemed newer than an acknowledgement would make the leader conclude that the follower has
- * lost acknowledged entries.
+ * An acknowledgement gets the latest possible time. This is safe because its time affects only CheckQuorum. A rejection
+ * gets time 0, so that it never seems newer than an acknowledgement. A newer rejection would make the leader conclude
+ * that the follower has lost acknowledged entries.
  */
 function arriving(message: Message): Message {
   if (message.type !== 'appendReply') return message;

@@ -54,8 +54,8 @@ function settledEnds(
   const lives = livesIn(history);
   return ended.map(({ lease, deleted, revision, position }, number) => {
     const life = lives.get(lease);
-    // The history must mention the lease: the lease had keys, and the replay checker has already found the puts of
-    // those keys in the history.
+    // This error should be unreachable. The lease had keys, and the replay checker has already found the puts of those
+    // keys in the history, so the history mentions the lease.
     if (life === undefined)
       throw new Error(`keys are attached to lease ${lease}, but no write attached them`);
     const end = leaseEnd(lease, life.sinceMs, number);

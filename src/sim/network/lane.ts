@@ -21,8 +21,8 @@ export interface Lane {
 }
 
 /**
- * Whether the first frame, which belongs to the handshake, has arrived. The network drops responses to a client only
- * after that frame.
+ * Whether the first frame, which belongs to the handshake, has arrived. The fault that drops responses to clients
+ * checks this, so that it never drops the handshake.
  */
 export function isWelcomed({ framesArrived }: Lane): boolean {
   return framesArrived >= 1;

@@ -177,7 +177,7 @@ export class Network implements SocketNetwork {
 
   /**
    * Schedules the arrival of a frame or of a close. If `bytes` is given, the receiver gets `bytes` instead of the
-   * original frame. The sender's send buffer is still charged with the original length.
+   * original frame, but the sender's send buffer still counts the length of the original frame.
    */
   #send(lane: Lane, delivery: Delivery, bytes?: Uint8Array): void {
     const nowMs = this.#kernel.now();
@@ -231,7 +231,10 @@ export class Network implements SocketNetwork {
     lane.to.owner.run(() => lane.to.receive({ type: 'frame', bytes }));
   }
 
-  /** Delivers old Raft messages again. Uses the current connection between the two nodes, which may be a newer one. */
+  /**
+   * Delivers old Raft messages again, on the current connection between the two nodes. That connection may be newer
+   * than `old`, on which the messages were first sent.
+   */
   #replay(old: Lane, bytes: Uint8Array): void {
     const [from, to] = [old.from.owner.host, old.to.owner.host];
     for (const lane of this.#lanes.values()) {

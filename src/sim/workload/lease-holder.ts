@@ -24,7 +24,10 @@ const RENEWALS_MAX = 6;
 const KEYS = ['a', 'b', 'c', 'd'] as const;
 /** Some renewals race with the lease's expiry: they are sent within this many milliseconds before or after it. */
 const LAST_MOMENT_MS = 60;
-/** To detect early expiry, the client reads a lease's keys at most this many milliseconds before they should expire. */
+/**
+ * To detect early expiry, the client sometimes reads a lease's keys just before the lease should expire: between 1 ms
+ * and this many milliseconds before.
+ */
 const CLOSE_MS = 8;
 
 export interface HolderWorld {

@@ -13,7 +13,7 @@ import type { NodeShadow, ShadowLogs } from './shadow-logs.ts';
 export class CommitHistory {
   readonly #shadows: ShadowLogs;
   readonly #terms: Term[] = [];
-  /** Maps each term to the highest index that was first reported as committed by a node in that term. */
+  /** For each term, the highest index committed in it. A commit belongs to the term of the first node to report it. */
   readonly #highest = new Map<Term, LogIndex>();
   #claimant: MemberId | null = null;
   #committedIn: Term | null = null;
@@ -26,7 +26,7 @@ export class CommitHistory {
     return this.#terms.length;
   }
 
-  /** The node that first reported the newest committed entry as committed. */
+  /** The node that first reported the commit of the entry at `lastIndex`. */
   get claimant(): MemberId | null {
     return this.#claimant;
   }
@@ -76,7 +76,10 @@ export class CommitHistory {
     }
   }
 
-  /** Extends the history up to a node's reported commit index, but only as far as that node's log is known so far. */
+  /**
+   * Records the entries up to the commit index that `node` has reported. Stops early if the simulator has not yet seen
+   * all of these entries in the node's log.
+   */
   #claim(node: MemberId, committed: LogIndex): void {
     if (committed <= this.lastIndex) return;
     const shadow = this.#shadows.of(node);

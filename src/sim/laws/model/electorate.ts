@@ -29,8 +29,8 @@ export class Electorate {
 
   /**
    * Reads the cluster's initial voters from the log of a starting node. They can differ from the voters passed to the
-   * constructor: a node whose data directory was damaged before the cluster was founded takes part in the founding with
-   * a new directory, and therefore with a new member id.
+   * constructor. If a node's data directory is damaged before the cluster has formed, the node gets a new directory and
+   * therefore a new member id.
    */
   started({ memberships: [first] }: DurableState): void {
     if (first?.index === 0) this.#founders = first.membership;

@@ -106,9 +106,9 @@ export class NodeShadow {
   }
 
   /**
-   * Whether the state found at a start results from installing a snapshot, ending at `base`, that replaced the whole
-   * log. This requires that the old log lacked the entry `base`, that the new log has no entries after `base`, and that
-   * term and vote are unchanged.
+   * Whether the node has replaced its whole log with a snapshot that ends at `base`. `found` and `terms` describe what
+   * the node found on its disk when it started. Three conditions must hold: the old log lacked the entry `base`, the
+   * new log has no entries after `base`, and term and vote are unchanged.
    */
   #isBegunAnew(found: HardState, terms: readonly Term[], base: Position): boolean {
     const { disk } = this;

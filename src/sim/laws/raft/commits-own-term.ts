@@ -3,8 +3,8 @@
  * indirectly, together with such an entry (Raft §5.4.2).
  *
  * A violation rarely loses an entry: figure 8 of the paper needs five nodes, four elections and a rare order of events.
- * So this check detects the first step already: a leader is the first to report an entry of an earlier term as its
- * commit index. In the example, an entry is shown as index@term.
+ * So this check does not wait for a lost entry. It fails as soon as a leader advances the cluster's commit index to an
+ * entry of an earlier term. In the example, an entry is shown as index@term.
  *
  *   n1 leads term 4, its log is 1@1 2@2 3@4, all on three of five disks
  *   n1 reports 3 as committed   allowed, and 2@2 with it

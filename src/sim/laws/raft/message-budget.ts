@@ -21,7 +21,11 @@ export interface MessageBudgetOptions {
   readonly electionTimeoutMinMs: number;
   /** The number of nodes that may join the cluster in addition to its initial nodes. @default 0 */
   readonly others?: number;
-  /** Caps the unused message budget at the number of messages allowed in this many milliseconds. @default 2_000 */
+  /**
+   * Limits how much unused message budget can accumulate. The budget is refilled at a fixed rate, and holds at most the
+   * refill of this many milliseconds.
+   * @default 2_000
+   */
   readonly windowMs?: number;
   /**
    * The number of messages that each persisted entry adds to the message budget. Raise it if the network reorders

@@ -8,8 +8,8 @@ import { lowerBoundOf } from '../../linearizability/replay/lower-bound.ts';
 import { LawBroken, type Law, type Observation } from '../model/law.ts';
 
 /**
- * The iteration in `#trueAgeMs` stops when a step adds less than this. Each step is at most 0.95 times the previous
- * step, so all omitted steps add up to less than 20 times this value.
+ * `#trueAgeMs` refines its estimate in a loop, and stops when an iteration adds less than this many milliseconds. Each
+ * iteration adds at most 0.95 times as much as the previous one, so the remaining error is below 20 times this value.
  */
 const CLOSE_ENOUGH_MS = 0.01;
 
@@ -42,8 +42,9 @@ export class BoundedAge implements Law {
   }
 
   /**
-   * Returns the longest true duration, ending now, that a slow clock may have measured as `ageMs`. Adding the time that
-   * the clock lost lengthens the interval, in which it lost still more, so the result is found by iteration.
+   * Returns the longest true duration, ending now, that a slow clock may have measured as `ageMs`. The result is
+   * `ageMs` plus the time that the clock lost. The lost time itself depends on the duration, so a loop refines the
+   * estimate.
    */
   #trueAgeMs(ageMs: number, nowMs: number): number {
     for (let longest = ageMs; ; ) {

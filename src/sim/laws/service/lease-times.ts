@@ -33,8 +33,8 @@ export interface LeaseTimes {
 
 export const LATE_MS_MAX = 1_000;
 /**
- * A longer gap than this between two commits counts as time without a leader. While leases exist, a working leader
- * commits its current time and checks for expired leases at a fixed interval. This value covers that interval, plus a
+ * If two consecutive commits are further apart than this, the gap counts as time without a leader. While leases exist,
+ * a working leader commits an entry with its current time at a fixed interval. This value covers that interval, plus a
  * disk sync and a round trip.
  */
 const QUIET_MS_MAX = 400;

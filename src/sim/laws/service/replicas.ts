@@ -96,8 +96,8 @@ class KeptReplies {
   readonly #numbers = new Set<string>();
 
   /**
-   * Records the requests of an entry. Returns true if a session has stored something new: the first reply to a sequence
-   * number, or the mark that a sequence number will never be applied.
+   * Records the requests of a log entry. Returns true if they changed what a client session stores. A session stores
+   * the first reply for each sequence number, or a marker that the request with that number will never be applied.
    */
   grow(requests: readonly Request[], replies: readonly Reply[]): boolean {
     const numbers = requests.flatMap((request, ordinal) => numberOf(request, replies[ordinal]));
@@ -140,9 +140,9 @@ class EventCounts {
   #total = 0;
 
   /**
-   * Updates the counts after a log entry was applied. One entry may create several revisions. The number of events
-   * before the first of these revisions is exact. For the others only an upper bound is known, which follows from each
-   * revision having at least one event.
+   * Updates the event counts after a log entry was applied. One entry may create several revisions, but the state
+   * machine reports only the total number of events. So only the count before the entry's first revision is exact. The
+   * counts before its later revisions are upper bounds, which rely on each revision having at least one event.
    */
   after({ revision, history }: StateMachine): void {
     this.#below.set(this.#revision + 1, this.#total);

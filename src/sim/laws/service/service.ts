@@ -16,8 +16,8 @@ const EVERY_NODE = 'every node serves after healing';
 export class Service {
   readonly #withinMs: number;
   /**
-   * For each node of the healthy majority, the start of its deadline: the time at which it last answered a probe
-   * request, or at which the majority formed.
+   * For each node of the healthy majority, when it last answered a probe request or, if later, when the majority
+   * formed. The node must answer its next probe within `#withinMs` of this time.
    */
   readonly #wellSinceMs = new Map<string, number>();
 

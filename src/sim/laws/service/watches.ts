@@ -136,9 +136,9 @@ export function revisionsOf(log: readonly TimedEntry[], sessionLimits: SessionLi
 }
 
 /**
- * Returns the state at `revision` by applying that revision's changes to `before`. It is needed when one log entry both
- * creates and compacts a revision, which then cannot be read. Only here does the check trust the state machine's own
- * list of changes.
+ * Returns the state at `revision` by applying that revision's changes to `before`. The check normally reads the state
+ * from the state machine, but cannot if the log entry that created the revision also compacted it. This is the only
+ * place where the check trusts the state machine's own list of changes.
  */
 function changedState(
   { changes }: StateMachine,

@@ -16,8 +16,8 @@ export type FencedInput = Extract<KeyspaceInput, { readonly fence: unknown }>;
 type FenceInput = Extract<KeyspaceInput, { type: 'fenceSet' | 'fenceRemove' }>;
 
 /**
- * Checks that the write can have passed its fencing-token checks. Returns null if it cannot. Otherwise returns the
- * state, updated with the create revision that the accepted token implies.
+ * Checks whether the write could have passed its fencing-token checks in this state, and returns null if not. Otherwise
+ * returns the state, updated with what the accepted token reveals: the create revision of the lock holder's key.
  */
 export function passing(
   keys: readonly string[],
@@ -30,8 +30,8 @@ export function passing(
 }
 
 /**
- * Checks that the write can have been rejected with a FENCED error that names `current` as the valid token. Returns
- * null if it cannot. Otherwise returns the state, updated with the create revisions that the error implies.
+ * Checks whether the write could have failed with a FENCED error that names `current` as the valid fencing token, and
+ * returns null if not. Otherwise returns the state, updated with the create revisions that the error reveals.
  */
 export function barring(
   keys: readonly string[],

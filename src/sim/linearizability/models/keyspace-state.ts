@@ -21,7 +21,7 @@ export interface KeyspaceState {
 
 /**
  * Tracks which leases exist. `bits` assigns one bit to each lease id, and `gone` has the bits of the leases that do not
- * exist. A bit mask is used because equal sets then have the same string form.
+ * exist. The search compares states as strings, and a bit mask gives equal sets of leases the same string.
  */
 interface Leases {
   readonly bits: ReadonlyMap<bigint, bigint>;

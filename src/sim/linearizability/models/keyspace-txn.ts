@@ -129,8 +129,8 @@ export function unheardTxn(state: KeyspaceState, input: TxnInput, steps: Steps):
   let after = known;
   for (const change of changes) {
     const next = steps.unheard(after, change);
-    // `next` is null if the step fails or changes nothing. For a put, or for a write that fails its fencing-token
-    // check, null always means failure. The whole transaction then fails and has no effect.
+    // `next` is null if the step fails or changes nothing. A successful put always changes the state, so null means
+    // that the put failed. A failed put or a failed fencing-token check aborts the whole transaction.
     if (next === null && (change.type === 'put' || steps.isBarred(after, change))) return null;
     after = next ?? after;
   }

@@ -7,7 +7,8 @@ export interface Model<Input, Output, State> {
   readonly initial: State;
 
   /**
-   * Applies the operation `input`, which returned `output`. Returns the new state, or null if it cannot return that.
+   * Applies the operation `input`, which returned `output`. Returns the new state, or null if the operation cannot
+   * return `output` in `state`.
    */
   answered(state: State, input: Input, output: Output): State | null;
 

@@ -99,8 +99,8 @@ function meets(state: KeyState, condition: Condition): KeyState | null {
     case 'version':
       return state.type === 'present' && state.version === condition.version ? state : null;
     case 'revision':
-      // A condition on revision 0 never holds, because no record has that revision. This needs its own check, because
-      // `named` would treat 0 as "unknown" and accept it.
+      // A condition on revision 0 never holds, because no record has that revision. Reject it here, because the
+      // function `named` would treat 0 as an unknown revision and accept the condition.
       if (state.type === 'absent' || condition.modRevision === 0) return null;
       return named(state, UNSTATED, condition.modRevision);
   }

@@ -127,8 +127,8 @@ function agreeOnStep(replayed: StepResult, told: StepResult | undefined): boolea
       return agreeOnRecords(replayed.records, told.records);
     case 'past':
       if (told?.type !== 'past' || !agreeOnStep(replayed.result, told.result)) return false;
-      // `resume` is the key after which the next page starts. Compare only whether it is set, because a node may choose
-      // a key that does not exist at the revision that was read.
+      // `resume` is the key after which the next page starts. Check only that both results have such a key or both lack
+      // it. The keys may differ, because a node may choose a key that does not exist at the revision that was read.
       return (replayed.resume === null) === (told.resume === null);
     case 'put':
     case 'delete':
@@ -183,9 +183,9 @@ export function agreeOnAnswer(replay: Replay, query: Query, told: QueryResult): 
 }
 
 /**
- * If a read-only transaction failed with COMPACTED, returns the oldest readable revision (`floor`) that the error
- * reports; otherwise null. A compaction creates no revision, so only the answer shows whether the read ran before or
- * after a compaction. floors.ts checks that the reported value is possible.
+ * Returns the oldest readable revision (`floor`) that a read-only transaction's COMPACTED error reports; null for any
+ * other result. The replay takes this value from the answer, because the read's revision does not show whether the read
+ * ran before or after a compaction. floors.ts checks that the reported value is possible.
  */
 function floorTold(told: QueryResult): Revision | null {
   if (told.type !== 'failure' || told.failure.code !== 'TXN_FAILED') return null;

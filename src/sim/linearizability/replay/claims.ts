@@ -111,9 +111,10 @@ function claimChange({ write, reply }: AckedWrite, slot: Slot | null, findings: 
 }
 
 /**
- * Matches a write that created no revision with an equal request in the log that has the same revision and reply.
- * Returns false if there is no such request. The revision alone is not enough: lease operations, fence operations and
- * compactions create no revision, so equal requests at one revision can get different replies.
+ * Finds the log's request for an acknowledged write that created no revision, and assigns the write to it. Returns
+ * false if there is no such request. Operation, revision and reply must all match. The reply is needed because leases,
+ * fences and compactions change the state without creating a revision, so equal requests at one revision can get
+ * different replies.
  */
 function claimQuiet({ write, reply }: AckedWrite, quiet: ReadonlyMap<string, Slot[]>): boolean {
   const equal = quiet.get(quietName(write.operation, reply)) ?? [];
@@ -145,10 +146,10 @@ function refuteQuiet(
 }
 
 /**
- * Matches the log's unmatched requests with writes whose outcome is unknown. In log order, each request takes the
- * earliest-called write with the same content. This greedy choice is safe, because real-time order constrains an
- * earlier call less than a later call. A request without a match is a violation, unless a node issued it itself, such
- * as a compaction by the leader.
+ * Matches the log's remaining requests with writes whose outcome is unknown. The requests are matched in log order. If
+ * several writes have the same content as a request, the write that was called first is chosen. This greedy choice is
+ * safe, because an earlier call fits every position that a later call fits. A request without a match is a violation,
+ * unless it came from a node rather than a client, such as a compaction by the leader.
  */
 export function claimUnknown(
   history: History,

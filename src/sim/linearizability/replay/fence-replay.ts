@@ -32,8 +32,9 @@ export class FenceReplay {
 }
 
 /**
- * Returns the write as the store executes it at `revision`. A put with the `ticket` option, which queues for a lock,
- * becomes a put-if-absent of its key with the revision appended. Other writes are returned unchanged.
+ * Returns the write as the store executes it at `revision`. A put with the `ticket` option adds a waiter to a lock's
+ * queue: the store appends the revision to the key, and writes that key only if it is absent. Other writes are returned
+ * unchanged.
  */
 export function numbered(write: WriteOperation, revision: Revision): WriteOperation {
   if (write.type !== 'put' || write.ticket === undefined) return write;

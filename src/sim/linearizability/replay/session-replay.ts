@@ -61,8 +61,8 @@ export class SessionReplay {
   }
 
   /**
-   * Whether the client identity `caller` may open a session. It may if it owns fewer sessions than the number of
-   * sessions that are still free in the cluster.
+   * Whether the client identity `caller` may open another session. The number of sessions that it owns must be less
+   * than the number of free session slots in the cluster.
    */
   #hasRoom(caller: string): boolean {
     const own = [...this.#sessions.values()].filter((session) => session.caller === caller).length;

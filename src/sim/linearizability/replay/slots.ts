@@ -13,8 +13,8 @@ import type { Findings } from './violation.ts';
 export interface Replayed {
   readonly slots: Slot[];
   /**
-   * The lease expirations, and the revocations missing from the history, that deleted keys. Each has its position in
-   * the linearization order.
+   * The leases that deleted keys when they ended, each with its position in the linearization order. Lists only the
+   * leases that expired, or whose revocation the history does not record.
    */
   readonly leaseEnds: readonly LeaseEnd[];
   /** The final revision. It can exceed the revision of the last client request, because lease expiry deletes keys. */

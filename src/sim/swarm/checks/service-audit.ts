@@ -91,9 +91,9 @@ export class ServiceAudit {
 }
 
 /**
- * Returns a majority of healthy nodes that can all reach each other, or an empty list if there is none. The nodes must
- * be in a clean partition: no running node may be connected to only a part of it, or in only one direction. Such
- * partial connectivity is tested in test/property/sim instead.
+ * Returns a majority of healthy nodes that can all reach each other, or an empty list if there is none. Every other
+ * running node must be either fully connected to this group or fully cut off from it, in both directions. Otherwise the
+ * list is empty as well; partial connectivity is tested in test/property/sim instead.
  */
 function healthyMajority(
   nodes: readonly SimulatedNode[],

@@ -104,7 +104,8 @@ export class Nemesis {
         return this.#crash(node, harm.death);
       }
       case 'broken transfer':
-        // Return before registering disk handlers. They are removed only when an active fault ends, so they would leak.
+        // If the node is down, return before registering the disk handlers. The fault then never becomes active, so
+        // nothing would remove the handlers.
         if (!node.isRunning) return false;
         active.watches.push(...breakTransfers(harm, this.#victims));
         this.#waitUntilBehind(active, lastIndexOf(node), () => this.#victims.revive(node));
@@ -206,7 +207,8 @@ export class Nemesis {
 
   #replaceByCopy(node: SimulatedNode, of: 'itself' | 'another'): boolean {
     const { nodes, mayDestroy, putBack } = this.#victims;
-    // Copy only from a running node. A stopped node's directory might itself be a copy from another node.
+    // Copy only from a running peer. A stopped peer might hold an old copy of this node's own directory. Restoring that
+    // copy would roll this node back without reporting the rollback through `putBack`.
     const other = nodes.find((each) => each !== node && each.isRunning);
     const copy = of === 'itself' ? this.#copies.of(node) : (other?.disk.snapshot() ?? null);
     if (copy === null || !mayDestroy(node)) return false;

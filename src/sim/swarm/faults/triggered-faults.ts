@@ -81,8 +81,9 @@ export function damageAtMoment(
 ): Unwatch {
   return watch(node, (step) => {
     if (step.operation !== 'overwrite') return;
-    // An 'overwrite' is assumed to be an update of the watermark file, which counts the log's durable write batches.
-    // When the update begins, the newest entries are not counted yet. When it lands, they are.
+    // Treat every 'overwrite' as an update of the watermark file, which counts the log's durable write batches. The
+    // file does not count the newest batch when the update begins, and does count it once the update is on disk
+    // ('lands').
     const isUnrecorded = step.moment === 'begins' && node.disk.endsInUnrecordedEntries;
     const isPromise = step.moment === 'lands' && node.disk.endsInPromise;
     if (moment === 'after a promise' ? isPromise : isUnrecorded) destroy();

@@ -20,8 +20,8 @@ export const EXTRA_KINDS: readonly HarmKind[] = [
 /** The percentage of seeds that get each extra kind of fault. */
 const PERCENT = 30;
 /**
- * Overrides `PERCENT` for the kinds of faults that cause membership entries (an upgrade causes one too). They are rarer
- * because the simulator damages no data during a membership change, and most runs should test damaged data.
+ * Lower percentages, replacing `PERCENT`, for membership changes and upgrades. Both write membership entries to the
+ * log. The simulator damages no data while such a change is in progress, and most runs should test damaged data.
  */
 const PERCENT_OF: { readonly [kind in HarmKind]?: number } = { 'other members': 15, 'other version': 15 };
 /** These faults start no earlier than this many milliseconds into the run, so that the cluster can form first. */
@@ -45,9 +45,9 @@ export function drawExtras(
 }
 
 /**
- * Low limits on concurrent requests and on uncommitted bytes, which make a node easy to overload. The request limits
- * are never below the number of clients. Each client then has a share of at least one request, so a client that sends
- * few requests must still be served.
+ * Low limits on concurrent requests and on uncommitted bytes, which make a node easy to overload. A node divides its
+ * request limit among its clients. These limits leave at least one request for each client, so a client that sends few
+ * requests must still be served.
  */
 const LITTLE: readonly Partial<CoreTuning>[] = [
   { openMin: 8, openAtFirst: 8, proposedBytesMax: 300 },

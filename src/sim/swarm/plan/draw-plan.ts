@@ -194,8 +194,8 @@ function drawFaults(
     ) {
       faults.push({
         atMs,
-        // Limit the duration so that the fault ends within the fault phase. Ending it by force later would not work for
-        // a 'clog' (held-back messages), because the arrival time of a message is fixed when it is sent.
+        // Limit the duration so that the fault ends within the fault phase. The simulator could not cut a 'clog' fault
+        // short later: that fault delays messages, and a message's arrival time is fixed when the message is sent.
         forMs: Math.min(1 + draws.below(lastsMs * 2), calmFromMs - atMs),
         harm: drawHarm(draws.pick(kinds), draws, size),
       });
@@ -223,8 +223,8 @@ function drawFounding(draws: RandomStream, all: readonly HarmKind[], size: numbe
     const kind = draws.pick(kinds);
     const whom = draws.below(size);
     const forMs = draws.between(1, 400);
-    // A 'crash at step' fault counts disk operations. It starts at time 0 below, because forming the cluster takes only
-    // a few disk operations, which a later start would miss.
+    // `death` is used only by a 'crash at step' fault, which crashes the node after a number of disk operations. That
+    // fault starts at time 0, because a later start would miss the few disk operations that form the cluster.
     const death = draws.pick(['kill', 'power cut'] as const);
     if (kind === 'crash at step')
       return { atMs: 0, forMs, harm: { kind, whom, death, steps: draws.between(1, 20) } };

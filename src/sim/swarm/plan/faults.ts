@@ -109,8 +109,8 @@ export type Harm =
     }
   /**
    * Simulates a disk that acknowledges syncs without performing them. After `steps` more stages of disk operations, the
-   * power fails and the newest write batches are lost. The loss is `beyond` batches larger than the largest loss that
-   * the node could overlook. Never affects a majority.
+   * power fails and the newest write batches are lost. The disk loses `beyond` more batches than it could lose without
+   * the node detecting the loss. Never affects a majority of the nodes.
    */
   | { readonly kind: 'lying disk'; readonly whom: Whom; readonly steps: number; readonly beyond: number }
   /**
@@ -133,8 +133,8 @@ export type Harm =
    */
   | { readonly kind: 'deaf clients'; readonly places: readonly number[] }
   /**
-   * The node and `companions` other nodes run low on disk space. Their disks report `share` times the configured
-   * reserve (the space that a node must keep free) as free.
+   * The node and `companions` other nodes run low on disk space. The free space that their disks report is `share`
+   * times the configured reserve (the space that a node must keep free).
    */
   | {
       readonly kind: 'short disk';

@@ -10,8 +10,8 @@ export function waits(harm: Harm): boolean {
 }
 
 /**
- * Whether the fault affects the node `whom`. A fault affects its target, `node`. A 'short disk' fault also affects the
- * first `companions` other nodes.
+ * Whether the fault affects the node `whom`. Most faults affect only their target, `node`. A 'short disk' fault (low
+ * disk space) also affects as many other nodes as its `companions` field says, taken from the start of `nodes`.
  */
 export function befalls<Node>(
   { fault: { harm }, node }: { readonly fault: Fault; readonly node: Node | null },

@@ -11,7 +11,10 @@ export const DISK_RESERVE_BYTES = 1_000_000;
 export interface HeavyLoad {
   /** The number of client machines that also send large requests, with about a hundred keys each. */
   readonly haulers: number;
-  /** The virtual time that one event-loop iteration of a node takes. Above 0, long tasks delay other requests. */
+  /**
+   * The virtual time that one event-loop iteration of a node takes. If it is above 0, a request that needs many
+   * iterations delays other requests.
+   */
   readonly turnMs: number;
   /** Multiplies the size of frames to clients, so that a few frames fill the send buffer of a client that stalls. */
   readonly socketScale: number;
