@@ -103,7 +103,7 @@ export interface Output {
   readonly forgetful: readonly MemberId[];
   /**
    * The current membership, if it changed or became committed since the last `drain`; otherwise null. A new membership
-   * is reported in the same output as the write of its log entry, or earlier.
+   * is never reported later than the write (`persist`) that contains its log entry.
    */
   readonly members: MembersInForce | null;
   /** Set when term, leader or role changed since the last drain. */
@@ -129,8 +129,9 @@ export interface Write {
 export interface Fetch {
   readonly fetch: number;
   /**
-   * What the entries are read for. A read for a `peer` may be slow, because a peer that needs entries from disk is far
-   * behind anyway. Reads for `apply` and `election` are urgent: this node waits for them.
+   * Why the core needs the entries, so that the caller can prioritize. Reads for `apply` and `election` are urgent,
+   * because this node or an election waits for them. A read for a `peer` may be slow, because a peer that needs entries
+   * from disk is far behind anyway.
    */
   readonly purpose: 'apply' | 'election' | 'peer';
   readonly from: LogIndex;
@@ -181,8 +182,8 @@ export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 export interface MembersInForce extends MembershipAt {
   /**
-   * Whether the membership's log entry is committed. An uncommitted entry may still be truncated, so the members that
-   * it removes are still needed.
+   * Whether the membership's log entry is committed. An uncommitted entry may still be truncated, which restores the
+   * previous membership. So the members that the entry removes are needed until it is committed.
    */
   readonly isCommitted: boolean;
 }
@@ -228,8 +229,8 @@ export interface RaftOptions {
    */
   readonly writesInFlightMax: number;
   /**
-   * How long the leader may delay a new commit index, in milliseconds, so that the next append to the peer carries it.
-   * After that time the leader sends an append without entries.
+   * How long the leader may wait before it tells a peer about a new commit index, in milliseconds. Waiting lets the
+   * next regular append carry the index. After this time the leader sends an append without entries.
    * @default 0
    */
   readonly commitDelayMs?: Millis;

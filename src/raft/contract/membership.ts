@@ -30,8 +30,9 @@ export interface MemberRecord {
 }
 
 /**
- * A membership and the log index at which it takes effect. Normally `index` is the index of the membership's entry. It
- * is 0 for the cluster's initial membership, and may be the last compacted index if the entry was compacted.
+ * A membership and the log index at which it takes effect. Normally `index` is the index of the membership's log entry.
+ * For the cluster's initial membership, `index` is 0. If the entry was compacted, `index` may be the last compacted
+ * index instead.
  */
 export interface MembershipAt {
   readonly index: LogIndex;

@@ -132,10 +132,10 @@ export interface Pull extends Head {
 }
 
 /**
- * Answers a `Pull`, a pre-candidate's request for entries that it lacks. `prev` is the last position at or before
- * `asked` at which the two logs may match, and `entries` follow `prev`. If the sender has compacted the requested
- * entries, `prev` has index 0 and term 0, and `entries` is empty. The sender is not a leader, so this reply commits
- * nothing.
+ * Answers a `Pull`, a pre-candidate's request for entries that it lacks. `entries` follow the position `prev`, as in an
+ * append. The sender chooses `prev` as the last position at which the two logs may match, at or before the requested
+ * position `asked`. If the sender has compacted the requested entries, `prev` has index 0 and term 0, and `entries` is
+ * empty. Unlike an append, this reply never commits anything.
  */
 export interface PullReply extends Head {
   readonly type: 'pullReply';

@@ -24,7 +24,7 @@ const LISTENS_HEARTBEATS = 3;
 export function noticeAbsence(core: Core, now: Millis): void {
   const { heartbeatMs, electionTimeoutMaxMs } = core.options;
   const lateMs = now - core.wakeAt;
-  // Move the expected wake-up time to now, so that the next step does not detect the same pause again.
+  // Reset the expected wake-up time, so that the next step does not mistake the same delay for another pause.
   core.wakeAt = now;
   if (lateMs < heartbeatMs) return;
   if (core.role.kind === 'leader' && lateMs >= electionTimeoutMaxMs) return;

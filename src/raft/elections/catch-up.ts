@@ -15,33 +15,36 @@ import type { MemberId, Millis, Position } from '../contract/types.ts';
  * the example, entries are written as index@term:
  *
  *   A  1@1 2@1 3@2              B refuses A's pre-vote; A asks B for the entries after 3@2
- *   B  1@1 2@1 3@1 4@1 5@3      the logs match only up to 2@1, so B sends 3@1 4@1 5@3
+ *   B  1@1 2@1 3@1 4@1 5@3      the logs match only up to 2@1, so A asks again and B sends 3@1 4@1 5@3
  *   A  1@1 2@1 3@1 4@1 5@3      A replaces its conflicting entry in one step, and starts a new term
  *
  * A resolves conflicts as it does for an append. A stores the fetched entries only once they make its log newer.
  *
- * Why this is safe: B is not a leader, so A acknowledges none of the fetched entries and commits nothing. A also keeps
- * all of its earlier promises:
+ * Why this is safe: A does not treat B as a leader, so A acknowledges none of the fetched entries and commits nothing.
+ * A also keeps all of its earlier promises:
  *
  * 1. Log Matching holds. The entries keep their index and term, and follow an entry that both logs contain. So A's log
  *    equals B's log up to the last fetched entry. No fetched entry has a term above A's current term. If A fetched an
- *    entry of the current term, A refuses all candidates in that term, because their logs are older.
- * 2. No committed entry is removed. Suppose that entry e of term t is committed with A's acknowledgement. Then A has e,
- *    and A's last term is at least t. B's last entry p is newer than A's last entry. There are two cases:
- *    - p has term t. Then both logs are prefixes of the log of t's leader, and B's log is longer. Nothing is removed.
+ *    entry of the current term, A refuses all candidates in that term: a candidate has no entry of its own term yet,
+ *    so its log is older than A's.
+ * 2. No committed entry is removed. Suppose that the leader of term t commits an entry e of term t, and thereby all
+ *    earlier entries, with A's acknowledgement. Then A has e, and A's last term is at least t. The last fetched entry p
+ *    is newer than A's last entry. There are two cases:
+ *    - p has term t. Then A's last entry has term t too. Both logs are prefixes of the log of t's leader, and B's log
+ *      is longer. Nothing is removed.
  *    - p has a later term u. Then u's leader had e when it was elected, by induction over terms (Raft §5.4.3). That
  *      proof needs voters to keep e until they vote, which this argument shows for voters that fetched entries. B's log
- *      equals the log of u's leader up to p, so B's log contains e.
- *    The argument also holds if a leader commits e later by counting an earlier acknowledgement.
+ *      equals the log of u's leader up to p, so B's log contains e, and no fetched entry conflicts with e.
+ *    The argument also holds if the leader commits e only after the fetch, by counting A's earlier acknowledgement.
  * 3. A may remove entries that it acknowledged to the current leader but that could not be committed yet, because they
  *    precede the leader's no-op. That leader would still count A's acknowledgement. So whenever A removes entries, it
- *    starts a new term in the same write. A's next reply makes the old leader step down.
+ *    starts a new term in the same write. A's next reply to that leader makes the leader step down.
  * 4. A's log only becomes more up to date (Raft §5.4.1), so A's earlier votes remain valid. transition-laws.ts checks
  *    this invariant.
  *
  * A starts fetching no earlier than its second pre-vote round without a leader (`ROUNDS_ALONE_MIN`), and only if a
- * newer log would win it a quorum. A has one pull request in flight at a time, and repeats a lost request in the next
- * round. A reply is at most as large as an append.
+ * newer log would win it a quorum. A has one pull request in flight at a time, and starts over in the next round if a
+ * request is lost. A reply is at most as large as an append.
  *
  * If a voter has compacted the entries that A lacks, A asks the next voter. If all voters have compacted them, A gives
  * up, because only leaders offer snapshots. The cluster then has no leader until another connection recovers.

@@ -19,8 +19,9 @@ export function onElectionTimer(core: Core, now: Millis): void {
   if (!hinted && now < Math.max(core.electionDeadline, core.listensUntil)) return;
   core.hintDeadline = null;
   if (core.role.kind === 'candidate') learnFromSilence(core, core.role, now);
-  // A starting node tries an election early, as soon as it is connected to a quorum. That attempt leaves the election
-  // timer running, so that it does not delay the regular attempt if the peers are not ready to vote yet.
+  // A node that has just started tries an election as soon as it is connected to a quorum, before its election timeout.
+  // Do not restart the election timer for that early attempt: if the peers are not ready to vote yet, the regular
+  // attempt should still happen on time.
   const isEarly = core.met !== null && now < core.electionDeadline;
   core.met = null;
   if (!isEarly) restartElectionTimer(core, now);
@@ -62,8 +63,8 @@ function obstacleToCampaign(core: Core, now: Millis): string | null {
 }
 
 /**
- * Returns a reason not to start an election if this node's vote, for itself or another candidate, is not durable yet;
- * otherwise null. The election timer is restarted when the vote becomes durable.
+ * Returns a reason to postpone an election while this node's latest vote is still being written to disk; otherwise
+ * null. The vote may be for this node or for another candidate. The election timer restarts once the vote is durable.
  */
 function unwrittenVote(core: Core): string | null {
   const isUnderWay = core.leader === null && core.votedFor !== null && !voteIsDurable(core, core.votedFor);
@@ -125,8 +126,8 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
     granted,
     ahead: free && !granted ? core.log.last : null,
   });
-  // This node is a pre-candidate too, and has the newer log. Ask the sender for its pre-vote now instead of in the next
-  // round: the sender would grant it, and may have been unreachable when this round began.
+  // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the sender now
+  // instead of in the next round, because the sender may have missed this round's first request.
   if (free && !granted && core.role.kind === 'preCandidate') askForPreVote(core, message.from);
   if (!granted || !givesWay(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: the peer goes first');

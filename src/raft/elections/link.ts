@@ -21,8 +21,9 @@ export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): vo
     if (core.met !== null) meet(core, core.met, peer, now);
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
-    // Do not probe compacted entries, because the leader would then offer a snapshot. `match` is 0 for a peer that has
-    // not answered yet, even if the peer has the whole log.
+    // Search for the point where the logs match, starting after the peer's `match` index but never within the compacted
+    // entries. `match` is 0 until the peer first answers. Starting there could make the leader offer a snapshot to a
+    // peer that already has the whole log.
     progress?.probe(Math.max(progress.match, core.log.baseIndex) + 1);
     return;
   }
@@ -54,8 +55,9 @@ export function onArriving(core: Core, peer: MemberId, now: Millis): void {
   const progress = core.role.peers.get(peer);
   if (progress === undefined || progress.hasForgotten) return;
   progress.contactAt = now;
-  // A leader steps down if replication makes no progress. Count the flowing data as progress only if the peer's replies
-  // are overdue. If the peer replies on time, a stalled commit is not caused by a slow link.
+  // A leader steps down if replication makes no progress for too long. A slow transfer of a large message should not
+  // cause that, so it counts as progress while the peer's replies are overdue. If the peer replies on time, the
+  // connection is not what delays replication.
   const isHeldUp = now - progress.heardAt >= core.options.electionTimeoutMaxMs;
   if (progress.inFlight > 0 && isHeldUp) core.role.progressAt = now;
 }

@@ -10,9 +10,9 @@ import type { Millis } from '../contract/types.ts';
 export const GRAY_ELECTION_TIMEOUTS = 3;
 
 /**
- * How many heartbeat intervals a follower waits before it starts an early election, when its connection to the leader
- * is closed but it has just heard from the leader. The value is above 1, because heartbeats may keep arriving on the
- * second connection, which the leader opened.
+ * Delay before an early election, in heartbeat intervals. It applies when a follower still hears from the leader
+ * although its own connection to the leader is closed. Heartbeats can keep arriving on a second connection, which the
+ * leader opened. The value is above 1, so that the next heartbeat arrives in time to postpone the election.
  */
 export const HINT_HEARTBEATS = 2;
 

@@ -61,8 +61,8 @@ function checkPeers(core: Core, leader: Leader): void {
     invariant(peer.match < peer.next, 'the next entry is beyond what matches');
     invariant(peer.next <= core.log.lastIndex + 1, 'the next entry is at most one beyond the log');
     invariant(peer.match <= core.log.lastIndex, 'a match is inside the log');
-    // `peer.readSeq` is the newest ReadIndex round that the peer has confirmed. It may exceed `peer.readSeqSent` if the
-    // peer was removed and added again, so compare it with the leader's newest round instead.
+    // A peer cannot have confirmed a ReadIndex round (`peer.readSeq`) that this leader has not started. Comparing with
+    // `peer.readSeqSent` would be too strict, because that field restarts at 0 if the peer is removed and added again.
     invariant(peer.readSeq <= leader.reads.latest, 'only a barrier of this leader is confirmed');
   }
 }

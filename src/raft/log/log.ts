@@ -74,7 +74,10 @@ export class RaftLog {
     return this.#memberships.latest;
   }
 
-  /** The index at which the current membership took effect. At most `baseIndex` if its entry is not in the log. */
+  /**
+   * The log index at which the current membership took effect. If the log has no entry for that membership, the result
+   * is at most the last compacted index.
+   */
   get membershipIndex(): LogIndex {
     return this.#memberships.latestIndex;
   }

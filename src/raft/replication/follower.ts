@@ -10,7 +10,10 @@ import type { MemberId, Millis, Position } from '../contract/types.ts';
  */
 const SILENT_HEARTBEATS_MAX = 2;
 
-/** If the leader's messages keep arriving late for this long, the follower accepts the delay as normal latency. */
+/**
+ * If all of the leader's messages arrive late for this many milliseconds, the follower accepts the delay as the new
+ * normal latency, and counts the messages as on time again.
+ */
 const LATE_MS_MAX = 10_000;
 
 /** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the reply. */
@@ -73,9 +76,9 @@ export function takeSnapshotOffer(core: Core): MemberId | null {
 }
 
 /**
- * Whether the follower can skip its reply to an append. It can if the append only announces a new commit index, and the
- * follower has replied within the last half heartbeat interval. Skipping the reply never delays the acknowledgement of
- * earlier entries, which is sent when they become durable.
+ * Whether the follower can skip its reply to an append. The reply is unnecessary if the append only announces a new
+ * commit index and the follower has replied within the last half heartbeat interval. Entries of earlier appends are
+ * still acknowledged as soon as they are durable.
  */
 function isKnownAlready(core: Core, follower: Follower, message: Append, now: Millis): boolean {
   return (

@@ -47,8 +47,9 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
   }
   if (!result.accepted && hasLost(peer, result, message.sentAt)) {
     peer.forget();
-    // Restart the timer that detects stalled replication. Without this peer the quorum's match index may be lower, so
-    // reset that index too. It then counts as progress when the other peers catch up.
+    // The peer has lost entries, so the index that a quorum has stored (`quorumMatch`) may now be lower. Reset that
+    // index, so that it grows again as the other peers catch up. Also restart the timer that detects stalled
+    // replication.
     role.quorumMatch = 0;
     role.progressAt = now;
   }
@@ -61,8 +62,8 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
   if (result.accepted) {
     const hasMore = result.match > peer.match;
     peer.accepted(result.match, now);
-    // Treat the peer as alive now if it acknowledges new entries while more are in flight. The send time that the peer
-    // echoes would be too old, because appends queue up on a slow link.
+    // If the peer acknowledges new entries while more are in flight, record it as alive now. Normally the time of
+    // contact is derived from the append's send time, but that time is too old when appends queue up on a slow link.
     if (hasMore && peer.inFlight > 0 && now >= core.listensUntil) peer.contactAt = now;
     advanceCommit(core, role, now);
   } else {
@@ -74,7 +75,8 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
 /**
  * Updates the time at which the peer was last known to be alive. The estimate is the send time of the answered append
  * plus the shortest round trip. With the send time alone, a leader with distant followers would step down needlessly.
- * If this reply ends a period in which no quorum was heard, the period is recorded (silences.ts).
+ * If the leader had not heard from a quorum for a while before this reply, the gap is recorded, because frequent gaps
+ * lengthen the timeouts (silences.ts).
  */
 function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): void {
   peer.roundTripMs = Math.min(peer.roundTripMs, now - peer.answeredAt);
@@ -87,9 +89,9 @@ function noteContact(core: Core, leader: Leader, peer: Progress, now: Millis): v
 
 /**
  * Whether the rejection shows that the peer has lost entries which it had acknowledged, for example after a disk
- * rollback. A correct follower keeps acknowledged entries for the whole term. So it never rejects those entries in an
- * append that the leader sent after the acknowledgement. A `prevIndex` of 0 marks the reply to a message from an older
- * term (dispatch.ts), which proves nothing.
+ * rollback. A correct follower keeps acknowledged entries for the whole term. So data was lost if the peer rejects an
+ * append that was sent after the acknowledgement, and whose `prev` is an acknowledged entry. A rejection with
+ * `prevIndex` 0 is ignored, because it answers a message from an older term (dispatch.ts).
  */
 function hasLost(peer: Progress, { prevIndex }: AppendRejected, sentAt: Millis): boolean {
   return prevIndex > 0 && prevIndex <= peer.match && sentAt > peer.matchedAt;

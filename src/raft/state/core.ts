@@ -38,8 +38,8 @@ export interface Core {
   leaderHeardIn: Term;
   electionDeadline: Millis;
   /**
-   * When the next `step` is expected at the latest. A much later step means that this process was paused (absence.ts).
-   * `drain` sets this field to its `wakeAt`, and `step` sets it to the current time.
+   * The time by which the caller should call `step` again. A much later call means that this process was paused
+   * (absence.ts). `drain` sets this field to the `wakeAt` that it returns, and `step` sets it to the current time.
    */
   wakeAt: Millis;
   /** Election and quorum timeouts are ignored until this time, because this process was paused (absence.ts). */
@@ -134,8 +134,8 @@ export interface CatchUp {
   /** The position after which this node last requested entries. Replies to any other request are ignored. */
   asked: Position;
   /**
-   * Fetched entries that are buffered, because storing them would not make this node's log more up to date yet. They
-   * follow an entry that both logs contain, and the last of them is at `asked`.
+   * Entries that were fetched from the voter but not stored yet. They are stored only once they would make this node's
+   * log more up to date. They follow an entry that both logs contain, and end at position `asked`.
    */
   pulled: readonly Entry[];
 }

@@ -46,8 +46,8 @@ export class Progress {
    */
   contactAt: Millis;
   /**
-   * When `match` last increased. If the peer rejects an index up to `match` in an append that was sent after this time,
-   * the peer has lost acknowledged entries.
+   * When `match` last increased. Used to detect data loss: in an append sent after this time, the peer must accept any
+   * `prev` index up to `match`.
    */
   matchedAt: Millis = -Infinity;
   /** When the leader last sent this peer an append or a snapshot offer. */
@@ -95,7 +95,7 @@ export class Progress {
     return this.#matchEver;
   }
 
-  /** The peer has lost entries that it had acknowledged. */
+  /** Whether the peer has lost entries that it had acknowledged. */
   get hasForgotten(): boolean {
     return this.#hasForgotten;
   }
@@ -150,7 +150,8 @@ export class Progress {
     }
     if (this.#match < this.#next) return;
     this.#next = this.#match + 1;
-    // `next` has just skipped entries that the peer already has. Drop any storage read, which began at the old `next`.
+    // `next` has just advanced past entries that the peer already has. Discard any entries that are being read from
+    // storage for this peer, because they start at the old `next`.
     this.fetch = null;
     this.fetched = null;
   }
@@ -164,8 +165,9 @@ export class Progress {
   }
 
   /**
-   * Whether a rejection is out of date: it rejects entries that are known to match, or answers an append that was sent
-   * before the last probe began. In the probe state, only the reply to the probe itself is current.
+   * Whether the peer's rejection of an append is outdated and must be ignored. `prevIndex` is the index that the
+   * rejected append followed. In the probe state, every rejection is outdated except the reply to the current probe. In
+   * the replicate state, a rejection is outdated if `prevIndex` is known to match, or is at or beyond `next`.
    */
   isStaleRejection(prevIndex: LogIndex): boolean {
     if (this.#state === 'probe') return prevIndex !== this.#next - 1;

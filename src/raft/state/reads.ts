@@ -4,7 +4,9 @@ interface Barrier {
   readonly seq: ReadSeq;
   readonly refs: Ref[];
   index: LogIndex;
-  /** When the leader first asked peers to confirm this barrier (a ReadIndex round); null if it has not asked yet. */
+  /**
+   * When the leader first asked peers to confirm its leadership in this ReadIndex round; null if it has not asked yet.
+   */
   askedAt: Millis | null;
 }
 

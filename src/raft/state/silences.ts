@@ -1,7 +1,10 @@
 import type { RaftOptions } from '../contract/io.ts';
 import type { Millis } from '../contract/types.ts';
 
-/** A gap in messages from the leader or the quorum is normal if it is shorter than this many heartbeat intervals. */
+/**
+ * Minimum length of a gap in heartbeats or replies that counts as a delay, in heartbeat intervals. Shorter gaps are
+ * normal.
+ */
 const NOTICED_HEARTBEATS = 3;
 /** The highest factor by which election timeouts are multiplied when heartbeats are often delayed. */
 const PATIENCE_MAX = 3;
