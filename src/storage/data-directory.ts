@@ -109,8 +109,8 @@ async function openPlace(
     const found = await readIdentity(place, options.nodeId, options.levels);
     const replaces = kind === 'unfinished renewal' ? await replacedIn(place, lost) : null;
     const identity = found ?? (await makeIdentity(place, options.nodeId, options.randomBytes, replaces));
-    // The subfolder `lost/` keeps unusable old data only until the node has rejoined its cluster. Delete it if a crash
-    // left it behind after that.
+    // Delete a leftover `lost/` subfolder, which holds unusable old data. It is normally deleted when the node rejoins
+    // its cluster, but a crash may have prevented that.
     if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true) await place.removeAside();
     const remembered = await place.files.read(REMEMBERED_FILE);
     return new DataDirectory({
@@ -135,7 +135,10 @@ interface Parts {
   readonly engine: KeyValueEngine;
   readonly options: DataDirectoryOptions;
   readonly warnings: readonly string[];
-  /** Whether the directory had snapshots when it was listed, before its lock was taken. */
+  /**
+   * Whether the directory had snapshots when its files were listed. The listing was made before the directory was
+   * locked, so it may be outdated.
+   */
   readonly hadSnapshots: boolean;
 }
 
@@ -255,8 +258,8 @@ export class DataDirectory {
   }
 
   /**
-   * Clears the mark that `distrust` put on this node's snapshots, and deletes all snapshots except `snapshot`.
-   * `snapshot` must come from a node with the correct state. The log must be closed.
+   * Makes this node's snapshots usable again after `distrust` marked them as wrong. Deletes all snapshots except
+   * `snapshot`, which must come from a node with the correct state. The log must be closed.
    */
   async trust(snapshot: SnapshotManifest): Promise<void> {
     await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));

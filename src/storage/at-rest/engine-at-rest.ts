@@ -47,7 +47,8 @@ export class EngineAtRest implements KeyValueEngine {
     for (const text of keys.slice(0, limit)) {
       records.push({ key: bytesOf(text), value: this.#written.get(text) ?? (await this.#read(text)) });
     }
-    // Yield to the event loop. Cached records need no I/O, so a long scan could otherwise not be stopped by a signal.
+    // Yield to the event loop, so that a signal can interrupt a long scan. Cached records need no I/O, so reading them
+    // would never yield.
     return await new Promise((resolve) => {
       setImmediate(() => resolve(records));
     });

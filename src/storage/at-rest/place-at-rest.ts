@@ -42,8 +42,8 @@ export class PlaceAtRest implements Place, AsyncDisposable {
   }
 
   /**
-   * Always reports that the log has records. A directory without an identity file is then refused as damaged, instead
-   * of being mistaken for a new, empty directory.
+   * Always reports that the log has records, without looking. This makes the caller refuse a directory without an
+   * identity file as damaged, instead of treating it as a new, empty directory.
    */
   inspectLog(): Promise<LogFolder> {
     return Promise.resolve({ kind: 'records' });

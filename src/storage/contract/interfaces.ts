@@ -96,7 +96,7 @@ export interface Place {
 }
 
 export type LogFolder =
-  /** No database, or one without records. */
+  /** The log's folder has no database, or the database has no records. */
   | { readonly kind: 'empty' }
   | { readonly kind: 'records' }
   /** The log's folder contains the file `name`, which does not belong to a database. */
@@ -110,8 +110,8 @@ export interface OpenEngineOptions {
   readonly createIfMissing: boolean;
   /**
    * Receives a warning about damage that lost no data, such as a damaged Bloom filter. With this callback the log opens
-   * despite such damage; without it, opening fails. Pass it only in a single-node cluster, because a node with peers
-   * can fetch an intact log from them.
+   * despite such damage; without it, opening fails. Pass the callback only in a single-node cluster. A node with peers
+   * should instead give up the damaged log and fetch an intact copy.
    */
   readonly damaged?: (message: string) => void;
 }
@@ -124,7 +124,7 @@ export interface CheckPlace {
 
 export interface LogCheck {
   readonly bytes: number;
-  /** Where the next check continues; null if the end of the log or damage was reached. */
+  /** Where the next check continues. Null if this check reached the end of the log or found damage. */
   readonly next: CheckPlace | null;
   /** The first index at which the log is damaged; null if no damage was found. */
   readonly damagedAt: LogIndex | null;

@@ -25,7 +25,10 @@ export interface Identity {
   readonly memberSince: LogIndex;
   /** The unusable directory that this directory replaces. Null if there is none, or once the node has rejoined. */
   readonly replaces: Replaced | null;
-  /** Why this directory's snapshots are known to hold a wrong state; null normally. A wrong state is never served. */
+  /**
+   * Normally null. If this node's state was found to differ from the majority's state, this field holds the reason, and
+   * the directory's snapshots must not be used.
+   */
   readonly distrusted: string | null;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;

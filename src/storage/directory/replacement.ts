@@ -33,7 +33,8 @@ export function isLoss(error: unknown): error is QuorateError {
 export function hasOthers(identity: Identity | null, hasPeers: boolean): boolean {
   if (identity === null || identity.genesis === null) return hasPeers;
   const founders = identity.genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation));
-  // Look for a voter other than this node instead of counting voters: a learner can recover from a single voter.
+  // Check for any voter other than this node. Requiring two voters would be wrong if this node is a learner, which can
+  // fetch the data from the cluster's only voter.
   const self = memberId(identity.nodeId, identity.incarnation);
   return (identity.membership?.membership.voters ?? founders).some((id) => id !== self);
 }

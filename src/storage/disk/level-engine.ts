@@ -125,9 +125,9 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Returns a DATA_LOCKED error if the lock file was removed, since another process could then open the database;
-   * otherwise null. This check runs after each sync, before the batch is acknowledged. So a process that opens the
-   * database later sees every acknowledged batch. The check is one fstat of about 2 µs, without disk access.
+   * Returns a DATA_LOCKED error if the lock file was removed; otherwise null. Without the lock file, another process
+   * could open the database and miss the batches that this process writes afterwards. So this check runs after each
+   * sync, and such batches are never acknowledged. The check is one fstat of about 2 µs, without disk access.
    */
   #lockLost(): Error | null {
     if (fstatSync(this.#lockFile).nlink > 0) return null;

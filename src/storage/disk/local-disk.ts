@@ -69,8 +69,8 @@ class LocalPlace implements Place {
     }
     if (options.createIfMissing) await makeFolder(this.#log);
     else await this.#findDamage(options.damaged);
-    // `#findDamage` has just read the files of an existing database. So an I/O error while opening means a failing or
-    // full disk, not a damaged log.
+    // An I/O error in this call is reported as a failing or full disk, not as a damaged log. That is correct because
+    // `#findDamage` has already verified the files of an existing database.
     const engine = await openLevelEngine(this.#log, options);
     // Sync the folder, because LevelDB does not sync it after writing its CURRENT file.
     await syncFolder(this.#log);
@@ -109,7 +109,8 @@ class LocalPlace implements Place {
       const place = path.join(this.path, name);
       if (isEarlierLoss || before.includes(name)) await rm(place, { recursive: true });
       else await rename(place, path.join(this.#aside, name));
-      // Make the move of the identity file durable first. After a crash, the next start then finishes moving the rest.
+      // Sync right after moving the identity file, before any other file is moved. If the process then crashes, the
+      // next start sees that the identity file is gone, and moves the remaining files.
       if (name === IDENTITY_FILE) await this.#syncMoves();
     }
     await this.#syncMoves();

@@ -32,7 +32,9 @@ export class LogCompaction {
   #through: LogIndex;
   /** The log's last entry if all entries may be removed; otherwise null. */
   #end: ChainPoint | null = null;
-  /** True from the start of a lookup of blocks to remove until the write that removes them is durable. */
+  /**
+   * True while a compaction step is in progress: from the search for blocks to delete until their deletion is durable.
+   */
   #isUnderWay = false;
   #next: Compacted | null = null;
   /** True if blocks were deleted, but the database has not yet been asked to free their disk space. */
@@ -117,11 +119,11 @@ async function findWholeBlocks(
   through: LogIndex,
   end: ChainPoint | null,
 ): Promise<Compacted | null> {
-  // Start at the key of the state record (term, vote and log bounds) for `base`. That record may still exist: the
-  // previous compaction kept it if it was the newest state record.
+  // List the keys to delete. Start at the state record (term, vote and log bounds) for `base`, the last compacted
+  // entry, because the previous compaction may have kept that record as the newest state record.
   const keys = await engine.keys(stateKey(base.index), blockKey(through), KEYS_A_WRITE);
-  // All remaining entries are removed, so `end` becomes the last compacted entry. This avoids reading a block, which
-  // might be damaged.
+  // If this step removes all remaining entries, the log's last entry (`end`) becomes the last compacted entry. No block
+  // has to be read in that case, so a damaged block cannot stop the compaction.
   if (end !== null && keys.length < KEYS_A_WRITE) {
     return { base: end, deletes: [...keys, stateKey(end.index)] };
   }

@@ -50,9 +50,9 @@ export async function beginAnew(
 }
 
 /**
- * Stores the log's write count and end in the watermark file, unless the file already has these values. The file must
- * never be ahead of the durable log. Values read while opening the log are safe, because LevelDB flushes its
- * write-ahead log when it opens.
+ * Stores the log's write count and end in the watermark file, which records how far the log is durable. Does nothing if
+ * the file already has these values. The values must be durable in the log already. That holds for values read while
+ * opening the log, because LevelDB flushes its write-ahead log when it opens.
  */
 export async function recordEnd(
   files: FileEngine,

@@ -83,8 +83,8 @@ class Findings {
 
   /**
    * Verifies a state record (term, vote, log bounds and write count). Each write stores its state record as the last
-   * record in the database. So the write counts must increase in key order. A lower count means that a record which a
-   * truncation deleted has reappeared.
+   * record in the database, so the write counts must increase in key order. If a count does not increase, LevelDB has
+   * brought back an old record that a truncation had deleted.
    */
   #takeState(record: EngineRecord): ScanStop | null {
     const found = stateOf(record);

@@ -27,14 +27,14 @@ export const BLOCK_BYTES_MAX = 256 * 1024;
 /** Size of the cache of recently read entries, in bytes. It holds a few append messages for lagging followers. */
 export const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * A batch of at most this many bytes counts as small. To save syncs, small batches cause fewer updates of the watermark
- * file (which records how many batches are durable). The limit is in bytes rather than entries, because one entry can
- * hold the requests of hundreds of clients.
+ * A batch of at most this many bytes counts as small. The watermark file (the count of durable batches) is updated less
+ * often for small batches, which saves syncs. The limit is in bytes rather than entries, because one entry can hold the
+ * requests of hundreds of clients.
  */
 const SMALL_BYTES_MAX = 1_024;
 /**
- * Compacted entries are normally deleted as part of later writes. If they are still waiting after this long, the log
- * writes an extra batch to delete them, because the disk space may be needed.
+ * How long compacted entries may wait for deletion, in milliseconds. Normally the next write deletes them. If no write
+ * comes within this time, the log writes an extra batch to delete them, because the disk space may be needed.
  */
 const IDLE_MS = 1_000;
 /**

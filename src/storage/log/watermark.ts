@@ -24,9 +24,10 @@ import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './waterm
 export const REST_MS = 10;
 
 /**
- * Limits how far the watermark file (the count of durable batches) may lag behind the log. Each unrecorded small batch
- * counts as 1, and each large batch as `LARGE_BATCH`. At this total, the next batch waits until the file is updated. So
- * the file lags by at most two large batches, or by seven small batches and one more of any size.
+ * Limits how far the watermark file (the count of durable batches) may lag behind the log. Each batch that the file
+ * does not record yet adds to the lag: 1 for a small batch, and `LARGE_BATCH` for a large batch. When the lag reaches
+ * this limit, the next batch waits until the file is updated. So the file lags by at most two large batches, or by
+ * seven small batches and one more of any size.
  */
 const UNRECORDED_MAX = 8;
 const LARGE_BATCH = UNRECORDED_MAX - 1;
@@ -85,7 +86,8 @@ export class DurableWatermark {
   admit(start: () => void): void {
     if (this.#unrecorded < UNRECORDED_MAX) return start();
     this.#whenIdle(() => {
-      // Check the limit again. The file update that just finished may have begun too early to cover the recent batches.
+      // Check again how many batches the watermark file does not record yet. The update that just finished may have
+      // started before the latest batches were durable.
       if (this.#unrecorded < UNRECORDED_MAX || this.#stopped) start();
       else this.#sync(start);
     });
@@ -162,8 +164,8 @@ export class DurableWatermark {
       this.#afterWriting = null;
       done();
       after?.();
-      // Restart the idle timer for batches that became durable during this update. Their timer may have fired already,
-      // and no further batch may come for a long time.
+      // Batches that became durable during this update are not in the watermark file yet. Restart the idle timer, so
+      // that they are recorded even if no further batch is written.
       if (this.#unrecorded > 0) this.#rest();
     });
   }

@@ -34,8 +34,8 @@ export interface SnapshotStore {
    */
   receive(manifest: SnapshotManifest): Promise<IncomingSnapshot>;
   /**
-   * Checks the snapshot's manifest file on disk. Returns false only if the file is missing or damaged while the
-   * snapshot is still in `manifests`.
+   * Checks that the snapshot's manifest file on disk is intact, and returns false if it is missing or damaged. Always
+   * returns true for a snapshot that is no longer in `manifests`, because its files may have been deleted on purpose.
    */
   isListed(manifest: SnapshotManifest): Promise<boolean>;
   /** Reads the whole snapshot and returns whether its manifest and all its chunks are intact. */

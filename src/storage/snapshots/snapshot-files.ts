@@ -76,9 +76,10 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Loads the existing snapshots, on the first call only. Skips the disk if the directory had no snapshots when it was
-   * first listed. `isNeeded` forces a new listing, and is set for a compacted log, which must have a snapshot. The
-   * first listing can be outdated, because it was made before the directory was locked.
+   * Loads the existing snapshots; later calls do nothing. Normally this skips the disk if the directory had no
+   * snapshots when it was opened. That information may be outdated, because it was read before the directory was
+   * locked. So the caller sets `isNeeded` to force a search when a snapshot must exist, which is the case for a
+   * compacted log.
    */
   async load(isNeeded: boolean): Promise<void> {
     if (this.#isLoaded) return;
@@ -215,8 +216,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Whether the snapshot must not be deleted, because it is being written or is in `manifests`. The second case
-   * protects a snapshot that was finished while a deletion was already waiting.
+   * Whether the snapshot must not be deleted, because it is being written or is listed in `manifests`. Checking
+   * `manifests` protects a snapshot that was completed after its deletion had been queued.
    */
   #isInUse(id: string): boolean {
     return (

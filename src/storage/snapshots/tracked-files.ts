@@ -10,7 +10,9 @@ export class TrackedFiles implements FileEngine {
     this.#files = files;
   }
 
-  /** Resolves when no read or write is in progress, even if another one starts right after. */
+  /**
+   * Resolves as soon as no read or write is in progress. A new operation may have started by the time the caller runs.
+   */
   async idle(): Promise<void> {
     if (this.#underWay === 0) return;
     await new Promise<void>((resolve) => {
