@@ -141,12 +141,12 @@ export class Access {
   /** Returns the number of requests that failed authentication, by the kind of credential that they had. */
   readonly unauthenticated = (): ReadonlyMap<Credential, number> => this.#unauthenticated.counts;
 
-  /** Returns true for a host name in the certificate of this node. */
+  /** Returns true if `host` is one of the host names in this node's certificate. */
   isOwnHost(host: string): boolean {
     return this.#keys.own.checkHost(host, { subject: 'never' }) !== undefined;
   }
 
-  /** Returns the node that a peer's certificate names, or '' if there is none. */
+  /** Returns the name of the node in the sender's certificate, or '' if the sender has no valid node certificate. */
   peerOf(request: Pick<IncomingMessage, 'socket'>): string {
     const shown = this.#certificateOf(request);
     return shown.kind === 'valid' ? (shown.node ?? '') : '';
@@ -259,7 +259,8 @@ export class Access {
       }
       if (changed.has(this.#tokenFile)) this.#log.info({}, 'access tokens reloaded');
       const hasEnded = this.#firstEndsAt <= Date.now();
-      // Reset the earliest expiry time. `renewed` authenticates all open connections again, which recomputes the value.
+      // A client certificate has expired, so forget the earliest expiry time. The call of `renewed` below authenticates
+      // all open connections again, which sets `#firstEndsAt` to the next expiry time.
       if (hasEnded) this.#firstEndsAt = Number.POSITIVE_INFINITY;
       if (changed.size > 0 || hasEnded) renewed();
       this.#tellOperators();

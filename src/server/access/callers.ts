@@ -41,9 +41,9 @@ export class Callers {
   }
 
   /**
-   * Returns true if the request's caller has changed since `of` was called. For example, a client sent both a
-   * certificate and a token, and the certificate was then revoked. Its connection must not keep the certificate's
-   * rights.
+   * Returns true if the request now authenticates as a different caller than when `of` was called. This happens, for
+   * example, if a client sent both a certificate and a token, and the certificate was revoked later. The client's
+   * connection must then lose the rights of the certificate.
    */
   hasChanged(request: Request): boolean {
     const known = this.#known.get(request);

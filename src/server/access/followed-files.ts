@@ -28,7 +28,10 @@ export class FollowedFile<Content, Value> {
   readonly #log: Logger;
   #text: string;
   #value: Value;
-  /** The text that the last poll read, if it differed from the text in use; otherwise null. */
+  /**
+   * New file content that the previous poll has read; null if that poll found no change. New content is used only if
+   * the next poll reads the same text, because the file may be partly written.
+   */
   #seen: string | null = null;
   #fault: string | null = null;
 

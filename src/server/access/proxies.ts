@@ -22,7 +22,10 @@ export class Proxies {
     return headers['x-forwarded-for'] !== undefined && this.#has(socket.remoteAddress ?? '');
   }
 
-  /** Returns the client's address. For a trusted proxy this comes from `X-Forwarded-For`, if that header is valid. */
+  /**
+   * Returns the client's IP address. If a trusted proxy sent the request with a valid `X-Forwarded-For` header, the
+   * address is taken from that header.
+   */
   addressOf(request: Request): string {
     const address = request.socket.remoteAddress ?? '';
     return plainAddress((this.isForOthers(request) ? this.#addressBehind(request) : null) ?? address);

@@ -68,8 +68,9 @@ function hashOf(token: string): Buffer {
 }
 
 /**
- * Reads the token from the `authorization` header, where clients of etcd write it without `Bearer`. A page in a browser
- * cannot set that header for a WebSocket, and sends the token as a subprotocol.
+ * Returns the access token of a request, or null if it has none. The token is normally in the `authorization` header;
+ * the prefix `Bearer` is optional, because etcd clients omit it. Browsers cannot set that header for a WebSocket, so
+ * they send the token as a WebSocket subprotocol instead.
  */
 export function tokenIn(
   headers: Pick<IncomingHttpHeaders, 'authorization' | 'sec-websocket-protocol'>,

@@ -63,7 +63,10 @@ export function endOf(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map(({ validTo }) => Date.parse(validTo)));
 }
 
-/** Returns the certificates from the given one to a trusted CA, or null if there is no such chain. */
+/**
+ * Returns the certificate chain that leads from `own`, through intermediate CAs in `between`, to one of the trusted
+ * `authorities`. Returns null if there is no such chain.
+ */
 export function chainOf(
   own: X509Certificate,
   between: readonly X509Certificate[],

@@ -32,7 +32,7 @@ export class AuditFile {
   readonly #options: AuditFileOptions;
   readonly #lines: Buffer[] = [];
   #waitingBytes = 0;
-  /** The last line in the file is incomplete, because the disk was full or the machine has crashed. */
+  /** True if the last line in the file is incomplete, which happens after a full disk or a crash. */
   #isCut = false;
   #dropped = 0;
   /** The number of dropped lines that are not yet reported by a `dropped` record in the file. */

@@ -1,7 +1,7 @@
 /**
  * Selects the client requests that belong in the audit trail, and records them. A write is recorded when it is
- * answered, because only then is its outcome known. If `auditWrites` is empty, an ordinary write is not decoded: only
- * its kind is read.
+ * answered, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
+ * skipped by their operation kind, without being decoded.
  */
 import { unreachable } from '../../kv/contract/assert.ts';
 import { isSameOwner } from '../../kv/contract/caller.ts';
@@ -28,8 +28,8 @@ export interface AuditedSender extends Pick<AuditRecord, 'address'> {
 /** The part of a write's audit record that is known before the write is answered. */
 interface Action extends Omit<AuditRecord, 'outcome'> {
   /**
-   * Set if the write revokes a lease that this node does not know: the lease may not exist, or this node may be behind.
-   * The audit record is then omitted if the write turns out not to be applied.
+   * Set if the write revokes a lease that is unknown to this node. Either the lease does not exist, or this node has
+   * not applied its grant yet. Such a write gets no audit record if it turns out not to be applied.
    */
   readonly isDoubtful?: true;
 }
@@ -166,8 +166,8 @@ export class AuditedRequests {
   #revocationOf(id: bigint, { caller, isConfined }: WriteRequest): Subject | null {
     const owner = this.#machine.leaseOwner(id);
     if (owner === null) {
-      // A caller that the access rules confine to its own leases cannot revoke another caller's lease. So its
-      // revocation is an ordinary write, which is audited only if `auditWrites` is set.
+      // `isConfined` means that the access rules let the caller revoke only its own leases. Such a revocation is not an
+      // administrative action but an ordinary write, so it is audited only if `auditWrites` is set.
       if (isConfined && this.#writes === null) return null;
       return { audit: isConfined ? 'write' : 'admin', target: `lease ${id}`, isDoubtful: true };
     }

@@ -184,17 +184,17 @@ function onKeys(...rights: readonly ('read' | 'write')[]): RightForm {
 }
 
 /**
- * Returns the right for locks, elections and similar objects: it grants read and write on the keys that store the
- * object (wire/keys/ticket-prefixes.ts).
+ * Returns the definition of an access right such as `lock NAME` or `election NAME`. The right grants read and write
+ * access to the keys that store the named lock or election (wire/keys/ticket-prefixes.ts).
  */
 function onLine(kind: LineKind): RightForm {
   const grants = (text: string): readonly Need[] | null => {
     const pattern = parsePattern(text);
     if (pattern === null) return null;
     const name = Buffer.from(pattern.key).toString('utf8');
-    // Compute the range of keys that store the lock or similar object. `lineOf` returns their key prefix, which ends
-    // with `name#`, and refuses an empty name. For a pattern such as `jobs/*` or `*`, pass the name with a placeholder
-    // `.` and cut `.#` off the result.
+    // Compute the range of keys that store the named lock (or election, and so on). `lineOf` returns the prefix of
+    // those keys, which ends with `name#`. A pattern such as `jobs/*` or `*` needs the prefix without the `#`, and its
+    // name may be empty, which `lineOf` refuses. So append a placeholder `.` to the name, and cut `.#` off the result.
     const keys = textRange(
       prefixRange(pattern.isPrefix ? lineOf(kind, `${name}.`).subarray(0, -2) : lineOf(kind, name)),
     );

@@ -1,12 +1,13 @@
 /**
  * Lists the rights that each request needs. A request that reveals anything about a key needs the right to read that
- * key. The exception is whether the key exists, which the right to write also reveals (SECURITY.md).
+ * key. There is one exception: a caller that may only write a key can learn whether the key exists (SECURITY.md).
  *
+ *   request                           rights needed
  *   put with a condition              write and read: a CONFLICT returns the current record
- *   put of a ticket (a waiter's key)  write on all keys with the given prefix, because the server completes the key
+ *   put of a lock waiter's key        write on all keys with the given prefix, because the server appends a suffix
  *   increment                         write and read: it returns the sum
  *   write with a fencing token        also read on the keys of the lock
- *   fencing a prefix, compacting      all: these operations affect every caller
+ *   fencing a prefix, compacting      the right `all`: these operations affect every caller
  *   leases and sessions               none here. The state machine checks who owns them
  */
 import { unreachable } from '../../kv/contract/assert.ts';

@@ -36,12 +36,16 @@ export interface Refusal {
   readonly missing?: Need | null;
 }
 
-/** The most leases or sessions that one request may renew. Each costs the state machine about as much as a write. */
+/**
+ * The maximum number of leases or sessions that one request may renew. Each renewal costs the state machine about as
+ * much as a write.
+ */
 const RENEWED_MAX = 1_024;
 
 /**
- * The minimum length of a fenced prefix, under which writes need a fencing token. A fence restricts all clients, and
- * 256 one-byte prefixes would cover every key. Two bytes still allow the shortest namespace, such as `k/`.
+ * The minimum length of a fenced prefix (a key prefix under which writes need a fencing token). A fence restricts all
+ * clients. If one-byte prefixes were allowed, just 256 fences could restrict every key. Two bytes are still short
+ * enough to fence a namespace such as `k/`.
  */
 const FENCED_BYTES_MIN = 2;
 

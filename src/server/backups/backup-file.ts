@@ -32,7 +32,7 @@ export function paddingAfter(length: number): number {
   return (BLOCK_BYTES - (length % BLOCK_BYTES)) % BLOCK_BYTES;
 }
 
-/** Returns the file in pieces, with at most one chunk in memory. Rejects if `read` rejects. */
+/** Yields the backup file in pieces, with at most one snapshot chunk in memory. Rejects if `read` rejects. */
 export async function* backupPieces(
   manifest: SnapshotManifest,
   read: (chunk: number) => Promise<Uint8Array>,

@@ -33,7 +33,10 @@ export class NewPlace implements AsyncDisposable {
     return new NewPlace(output, folder, made);
   }
 
-  /** Rejects with DATA_DIR_UNUSABLE if one of the names is a file, or a folder that is not empty. */
+  /**
+   * Checks that each of `names` in the folder `output` is either missing or an empty folder. Rejects with
+   * DATA_DIR_UNUSABLE otherwise.
+   */
   static async assertFree(output: string, names: readonly string[]): Promise<void> {
     for (const name of names) {
       const place = path.join(output, name);

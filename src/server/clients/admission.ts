@@ -19,16 +19,16 @@ import type { ConnectionId } from '../contract/loop-io.ts';
 import type { ClientRequest, RequestTable, Sender } from '../contract/requests.ts';
 
 /**
- * Requests up to this size may use extra memory (`HELD_FOR_SMALL` times `heldBytesMax`), so that large values cannot
- * crowd them out.
+ * The maximum size of a small request. Small requests may exceed the memory limit for requests (`heldBytesMax`) by the
+ * fraction `HELD_FOR_SMALL`, so that large requests cannot crowd them out.
  */
 const SMALL_BYTES = 4 * 1024;
 const HELD_FOR_SMALL = 1 / 4;
 /** Extra memory, as a fraction of `heldBytesMax`, that is reserved for requests that keep a lease or session alive. */
 const HELD_FOR_RENEWALS = 1 / 16;
 /**
- * Limits the request memory of one caller: its open requests may use at most `TIMES_FREE` × its weight × the memory
- * that is still free. So a single caller gets 3/4 of the request memory, and two callers get 3/7 each.
+ * Limits the memory that one caller's open requests may use, to `TIMES_FREE` × the caller's weight × the request memory
+ * that is still free. With weight 1, a single caller can use 3/4 of the request memory, and two callers 3/7 each.
  */
 const TIMES_FREE = 3;
 /**
@@ -43,21 +43,23 @@ const RENEWED_BYTES_MAX = 1024 * 1024;
  */
 const FEW_RENEWED_BYTES = 512;
 /**
- * A request counts as late if it takes more than this fraction of its timeout. The rest of the timeout is left for the
- * network, for a retry, and for requests that are already open.
+ * A request counts as late if it takes more than this fraction of its timeout. When most requests are late, the node
+ * lowers its limit of open requests. The fraction is small to leave time for the network, for a retry, and for requests
+ * that are already open.
  */
 const PATIENCE_SHARE = 1 / 4;
 /**
- * The adaptive limit of open requests ignores requests whose timeout is shorter than this. A write takes about this
- * long even on an idle node, so their lateness says nothing about the load.
+ * Requests with a shorter timeout than this are ignored when the limit of open requests is adapted to latency. A write
+ * takes about this long even on an idle node, so such a request can be late without any overload.
  */
 const PATIENCE_MS_MIN = 20;
 const WINDOW_MS = 100;
 const FEWER = 0.8;
 const MORE = 1.1;
 /**
- * A connection that is below its fair share may exceed the adaptive limit of open requests. This stops once `CROWD` ×
- * `openAtFirst` requests are open in total. Without that cap, many new callers could together exceed the limit by far.
+ * A connection that is below its fair share may exceed the adaptive limit of open requests, but only while fewer than
+ * `CROWD` × `openAtFirst` requests are open on the node. Without this bound, a crowd of new callers, each below its
+ * share, could overload the node.
  */
 const CROWD = 2;
 
@@ -160,9 +162,9 @@ class OpenLimit {
   #most: number;
   #windowEndsAt: Millis = 0;
   /**
-   * The requests that finished in the current 100 ms window: `#ended` counts all of them, `#late` the late ones. Each
-   * request adds its timeout in milliseconds rather than 1. Otherwise a caller with short timeouts would lower the
-   * limit for all callers.
+   * `#ended` is the sum of the timeouts (in milliseconds) of all requests that finished in the current 100 ms window.
+   * `#late` is the same sum for the requests that were late. Requests are weighted by their timeout so that a caller
+   * with short timeouts cannot lower the limit for all callers.
    */
   #ended = 0;
   #late = 0;

@@ -1,10 +1,11 @@
 /**
  * Pauses callers (client identities) that send more than the node can handle, so that other callers get an idle node
- * for a part of the time. Round-robin service alone is not enough for a client that sends one request after another: a
- * write needs several event-loop turns on several nodes, and each of these turns also carries the busy caller's work.
+ * for a part of the time. With round-robin service alone, a client that sends one request after another would still be
+ * slow: each write needs several event-loop turns on several nodes, and the busy caller's work lengthens every turn.
+ * Linux's BFQ disk scheduler idles for the same reason.
  *
- * A *bulk caller* is one that had a backlog for most of the last 50 ms. The other callers earn the pause with their
- * frames, so the node is never idle for callers that do not use it. Linux's BFQ disk scheduler idles for the same reason.
+ * A *bulk caller* is a caller that had a backlog for most of the last 50 ms. The length of its pause grows with the
+ * number of frames that the other callers send. So there is no pause if no other caller uses the node.
  *
  *   frames of other callers   bulk callers are served   and paused for
  *   none                      always
@@ -15,11 +16,16 @@ import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/cal
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 
-/** How long bulk callers are served between two pauses. It is also the longest pause. */
+/**
+ * How long bulk callers (callers with a lasting backlog) are served between two pauses. No pause is longer than this.
+ */
 const WINDOW_MS = 50;
-/** A caller that has a backlog for this much of a window is a bulk caller. */
+/** A caller that has had a backlog for this long within one `WINDOW_MS` is a bulk caller, and may be paused. */
 const BACKLOG_MS_MIN = WINDOW_MS / 2;
-/** The pause that one frame of another caller earns. It is about the time that an idle cluster needs for a write. */
+/**
+ * Each frame from another caller lengthens the next pause of the bulk callers (callers with a lasting backlog) by this
+ * much. This is about the time that an idle cluster needs for a write.
+ */
 const PAUSE_MS_PER_FRAME = 2;
 
 interface Usage {
@@ -36,7 +42,10 @@ interface Pause {
 export class BulkPauses {
   readonly #clock: Clock;
   readonly #weights: CallerWeights | undefined;
-  /** What each caller did in the current window and in the pause before it. Empty while no caller has a backlog. */
+  /**
+   * Each caller's frame count and backlog time in the current measurement window, including the pause before the
+   * window. Counting starts only when some caller has a backlog.
+   */
   readonly #usage = new Map<Caller, Usage>();
   #windowEndsAt: Millis | null = null;
   #pause: Pause | null = null;
@@ -50,7 +59,10 @@ export class BulkPauses {
     return this.#pause?.callers.has(caller) ?? false;
   }
 
-  /** Runs `task` once when the current pause ends, however often it is passed. Does nothing if there is no pause. */
+  /**
+   * Runs `task` when the current pause ends. A task that is passed several times runs only once. Does nothing if there
+   * is no pause.
+   */
   afterPause(task: () => void): void {
     this.#pause?.waiting.add(task);
   }

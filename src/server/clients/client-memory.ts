@@ -35,7 +35,7 @@ const SHARE_FOR_REQUESTS = 1 / 2;
 const STALLED_MS = 30_000;
 const LOOK_EVERY_MS = 1_000;
 
-/** The memory that answers to all clients of one caller use. */
+/** The memory used by unread answers, summed over all connections of one caller (client identity). */
 interface CallerShare {
   readonly caller: Caller;
   readonly weight: number;

@@ -26,9 +26,9 @@ const BUFFERED_BYTES_PAUSE = 1024 * 1024;
 /** The target size of a frame to a client; one large answer may exceed it. The SDK accepts much larger frames. */
 const FRAME_BYTES = 4 * 1024 * 1024;
 /**
- * A client is disconnected if the unsent results of its writes exceed this size. The results of writes in a session
- * have a much lower limit. So only a client that writes without a session and asks for large previous values can reach
- * this limit.
+ * A client is disconnected if the unsent results of its writes exceed this size. Only a client that writes without a
+ * session and asks for large previous values can get this far, because sessions have their own, much lower limit for
+ * results.
  */
 const UNTAKEN_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -156,8 +156,8 @@ export class ClientPort {
   }
 
   /**
-   * Refuses a connection because the node cannot serve clients yet. `recovering` is the message to send if the node has
-   * lost data, and null otherwise.
+   * Refuses a connection because the node cannot serve clients yet. If the node has lost data, `recovering` is the
+   * error message for the client; otherwise `recovering` is null.
    */
   turnAway(socket: FrameSocket, recovering: string | null, waitingFor: string, now: Millis): void {
     const details = { retryAfterMs: this.#returns.next(now) };
@@ -196,8 +196,8 @@ export class ClientPort {
   /** Sends each client its queued messages as one frame. Called at the end of an event-loop turn. */
   flush(): void {
     this.#intake.turned();
-    // Skip an empty set, because most event-loop turns send no answer. A used set is replaced with a new one, which is
-    // cheaper than `clear()`.
+    // Most event-loop turns have no answer to send, so check the size first. After sending, the set is replaced with a
+    // new one, because that is cheaper than `clear()`.
     if (this.#answered.size > 0) {
       for (const connection of this.#answered) {
         this.#told.delete(connection);

@@ -206,8 +206,8 @@ export class ClientConnections {
     const session = this.#sessions.get(connection);
     if (session === undefined) return;
     this.#requests.now = now;
-    // Never lower `heardAt`. It is Infinity while a slow client is paused, which suspends the idle timeout, and
-    // messages from before the pause can still arrive here.
+    // Never lower `heardAt`. While a slow client is paused, `heardAt` is Infinity in order to suspend the idle timeout.
+    // A message that was received before the pause can still arrive here, and must not restart the timeout.
     session.heardAt = Math.max(session.heardAt, now);
     for (const message of messages) {
       if (!session.greeted && message.type !== 'hello') {

@@ -24,12 +24,15 @@ interface Budget {
   readonly each: number;
 }
 /**
- * The budget while only one caller is active. `each` covers a connection's maximum number of small requests in flight,
- * because writes are cheaper when many share a log entry. Processing that many takes about 10 ms. The remainder of
- * `all` is left for a second caller that arrives in the same event-loop turn.
+ * The decoding budget per event-loop turn while only one caller is active. `each` is enough for all the small requests
+ * that one connection may have in flight (about 10 ms of work). It is this large because writes are cheaper when many
+ * share a log entry. `all` is larger still, in case a second caller arrives in the same event-loop turn.
  */
 const ALONE: Budget = { all: 36 * 1024, each: 26 * 1024 };
-/** The budget while several callers are active. It is smaller, so that no caller waits 10 ms for another's work. */
+/**
+ * The decoding budget per event-loop turn while several callers are active. It is smaller than `ALONE`, so that one
+ * caller's work cannot delay the other callers for long.
+ */
 const SHARED: Budget = { all: 8 * 1024, each: 4 * 1024 };
 /** A caller counts as active for this many event-loop turns after its last frame. */
 const PRESENT_TURNS = 100;
@@ -52,7 +55,10 @@ interface Backlog {
   bytes: number;
 }
 
-/** The connections of one caller that have undecoded frames. Each map is in round-robin order, the next one first. */
+/**
+ * The connections of one caller that have undecoded frames. Each map is a round-robin queue: its first connection is
+ * served next.
+ */
 interface Line {
   readonly small: Map<FrameSource, Backlog>;
   readonly others: Map<FrameSource, Backlog>;
@@ -72,7 +78,7 @@ export class FrameIntake {
   /** The callers that have undecoded frames, in round-robin order: the first caller is served next. */
   readonly #lines = new Map<Caller, Line>();
   #cancelNext: Cancel | null = null;
-  /** When `#next` was last scheduled. */
+  /** When `#next`, which decodes the waiting frames, was last scheduled. Used to measure how long a backlog lasts. */
   #scheduledAt = 0;
 
   constructor(limits: FrameLimits, clock: HostClock, weights?: CallerWeights) {

@@ -11,8 +11,8 @@ import type { ClusterFacts } from '../contract/loop-io.ts';
 export class MemberDirectory {
   readonly #view: LeaderView;
   /**
-   * The members of the newest committed membership. The initial value comes from the log and may be uncommitted.
-   * `#index` is then 0, so that clients treat this list as older than any other.
+   * The members of the newest committed membership. Exception: the constructor takes the membership from the log, even
+   * if it is uncommitted. In that case it sets `#index` to 0, so that clients treat this list as older than any other.
    */
   #members: readonly MemberId[];
   #index: LogIndex;
@@ -29,8 +29,8 @@ export class MemberDirectory {
   }
 
   /**
-   * True if the membership in this node's log includes this node. While this is false, a joining node has no data and
-   * knows only the cluster's initial members.
+   * True if this node is a member according to its own log. False on a node that was removed, and on a node that has
+   * just joined and has not fetched its data yet.
    */
   get hasSelf(): boolean {
     return this.#hasSelf;
@@ -55,8 +55,8 @@ export class MemberDirectory {
   }
 
   /**
-   * Returns the client address for each node name. While a node that lost its data directory rejoins, its old and its
-   * new member id have the same name. The member with a known address is then used.
+   * Returns the client address for each node name. Two members can have the same name while a node that lost its data
+   * directory rejoins under a new member id. In that case, the member whose address is known takes precedence.
    */
   #named(): ReadonlyMap<string, string> {
     const found = new Map<string, string>();

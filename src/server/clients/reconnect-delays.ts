@@ -4,7 +4,10 @@
  */
 import type { Millis } from '../../raft/contract/types.ts';
 
-/** The gap between the retry times of two clients. Refusing one client takes about half a millisecond. */
+/**
+ * Refused clients are told to retry at times that are this far apart. The gap is about ten times the half millisecond
+ * that the node needs to refuse one client.
+ */
 const GAP_MS: Millis = 5;
 /** The longest retry delay, so that clients return soon after the node begins to serve. */
 const WAIT_MS_MAX: Millis = 10_000;

@@ -13,9 +13,9 @@
  * - Only one node creates a record, and sends it only when it is on its disk. If the node crashes before that, no other
  *   node has heard of the record; if it crashes later, it finds the record again.
  * - From `announce` on, this node's hello carries the cluster id, even before the record is on disk. So a founder that
- *   connects later does not consider this node fresh. (A new connection of a peer ends its old one before this node
- *   answers with its hello, so no older message can follow.)
- * - A directory stores one record in its life and refuses any other.
+ *   connects later does not consider this node fresh. (When a peer reconnects, this node closes the peer's old
+ *   connection before it sends its hello. So no message from the old connection can arrive after the hello.)
+ * - A data directory stores only one record, ever, and refuses any other.
  *
  * If a node crashes before it has stored the record, any member that has the record sends it again.
  *

@@ -20,7 +20,9 @@ export interface MemberWish {
 }
 
 export interface Applicant extends MemberRecord {
-  /** The former member whose data directory the applicant reports as lost; null if it reports none. */
+  /**
+   * The applicant's previous member id, if the applicant reports that it has lost its data directory; otherwise null.
+   */
   readonly replaces: MemberId | null;
 }
 
@@ -56,8 +58,9 @@ export function membershipFor(wish: MemberWish, situation: Situation): Membershi
 }
 
 /**
- * Returns a membership that invites the node `name`, which allows that node to join. Returns null if the name is
- * already a member or invited. The invited node sends a join request every second, and the next one makes it a learner.
+ * Returns a membership that lists the node `name` as invited, which allows that node to join. Returns null if the node
+ * is already a member or already invited. A node that wants to join sends a join request every second; its first
+ * request after the invitation makes it a learner.
  */
 function invited(name: string, { status, roster }: Situation): Membership | null {
   const { membership } = status;

@@ -73,8 +73,8 @@ export class ClusterMembers {
   readonly #directory: Directory;
   readonly #effects: MembersEffects;
   /**
-   * The newest membership in this node's log if it is uncommitted, otherwise null. It is a change in progress, or a
-   * change that a later leader has discarded without this node knowing yet.
+   * The uncommitted membership at the end of this node's log; null if there is none. Usually the change is still in
+   * progress. It is also possible that a newer leader has discarded the change and this node does not know that yet.
    */
   #open: MembershipAt | null = null;
   /**
@@ -124,8 +124,8 @@ export class ClusterMembers {
     this.#open = isNew && !isCommitted ? { membership, index } : null;
     if (isNew && isCommitted) this.#told = { membership, index };
     this.#link(links);
-    // Store only committed memberships. A new leader may overwrite an uncommitted one, whose higher index could then
-    // make it seem newer than the membership that replaced it.
+    // Store only committed memberships. Stored memberships are compared by log index. An uncommitted membership may be
+    // overwritten by one with a lower index, and would then wrongly appear to be the newer of the two.
     if (!isCommitted || membership.roster === undefined) return;
     if ((this.#directory.identity.membership?.index ?? 0) >= index) return;
     this.#directory.saveMembership({ membership, index }).catch((error: unknown) => {
@@ -134,8 +134,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Adopts and stores a committed membership that another node has sent, if it is newer than the known one. An
-   * uncommitted membership from this node's log is forgotten unless its index is higher.
+   * Adopts and stores a committed membership that another node has sent, if it is newer than the committed membership
+   * that this node knows. Also forgets an uncommitted membership whose index is not higher than that of `told`.
    */
   async heard(told: MembershipAt, links: Links): Promise<void> {
     if (told.index <= (this.#committed?.index ?? 0)) return;
@@ -247,7 +247,8 @@ export class ClusterMembers {
   }
 
   /**
-   * Returns the join requests of members that this node has reached at a new address, while the log has the old one.
+   * Returns the join requests of members that have moved: this node has reached them at a new address, but the log
+   * still has their old address.
    */
   moved(reachedAt: (name: string) => string | null): readonly PlaceWanted[] {
     return this.#moved.confirmed(reachedAt, (id) => this.#whereIs(id));
@@ -281,7 +282,8 @@ export class ClusterMembers {
       );
     if (memberSince !== null && committed.index > memberSince)
       return refuse('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
-    // A follower also tells an unknown node how to get added, because that node may not have the leader's address.
+    // A follower refers a known node to the leader. To an unknown node, the follower itself explains how to get added,
+    // because the unknown node may not have the leader's address.
     const isKnown = memberSince !== null || namesIn(committed.membership).has(name);
     if (!isLeading(core)) return isKnown ? this.#sendToLeader(core) : refuse('WRONG_NODE', notLetIn(name));
     const replaces = question.replaces === null ? null : memberId(name, question.replaces);

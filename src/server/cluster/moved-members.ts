@@ -18,9 +18,9 @@ import { isLoopback } from '../config/resolve.ts';
 interface Heard {
   readonly question: PlaceWanted;
   /**
-   * The member's address in the log when its join request arrived. The request is valid only while the log still has
-   * this address. Otherwise two members that reach one node at different addresses would overwrite the logged address
-   * in turn, forever.
+   * The address that the log had for the member when the join request arrived. The request becomes invalid as soon as
+   * the log has a different address. Without this rule, two peers that reach the member at different addresses would
+   * keep overwriting each other's address in the log.
    */
   readonly replaces: string;
 }

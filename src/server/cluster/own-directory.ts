@@ -35,8 +35,8 @@ function otherCluster({ clusterName, dataDir }: NodeSettings, genesis: Genesis):
 }
 
 /**
- * Returns an error if the address of one of the cluster's first voters is neither in the `peers` setting nor in the
- * data directory. Extra nodes in `peers` are allowed.
+ * Checks that this node has an address for each of the cluster's first voters, from the `peers` setting or from the
+ * data directory. Returns an error if an address is missing. Extra nodes in `peers` are allowed.
  */
 function unknownAddress({ peers }: NodeSettings, { genesis, membership }: Identity): QuorateError | null {
   // Skip the check if the stored membership has a roster (the addresses of all members). The roster exists only after

@@ -22,8 +22,8 @@ import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions } from './link-options.ts';
 
 /**
- * A node that has no leader asks the other nodes for the current membership. Before asking, it waits for 1 to 2 times
- * this number of election timeouts.
+ * The interval, in election timeouts, at which a node without a leader asks the other nodes for the current membership.
+ * The node first asks one to two intervals after it has lost its leader.
  */
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
@@ -183,9 +183,9 @@ export class Peers {
   }
 
   /**
-   * Handles a peer's answer that this node is a member. A node without a cluster now joins the cluster. A node that
-   * already has a cluster (a genesis record) only updates its membership. The record may have arrived after the node
-   * asked to join.
+   * Handles a peer's answer that this node is a member. If this node has no genesis record (cluster id and first
+   * voters) yet, it now joins the cluster. Otherwise it only updates its membership. Even a new node may already have
+   * the genesis record, because the record can arrive while the node waits for this answer.
    */
   #admitted(genesis: Genesis, membership: MembershipAt): void {
     if (this.#identity.genesis === null && this.#founding.isFresh)
@@ -270,8 +270,9 @@ export class Peers {
 
   #warned(warning: LinkWarning): void {
     if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
-    // The handshake has refused a data directory that is not a member. One of the two nodes has an outdated membership
-    // or must rejoin. Asking the other nodes resolves both cases, so no warning is logged.
+    // The handshake failed because one of the two nodes does not consider the other's data directory a member. Either a
+    // node has an outdated membership, or a node must rejoin. Asking the other nodes for the current membership
+    // resolves both cases, so no warning is logged.
     this.#search.hurry();
   }
 }

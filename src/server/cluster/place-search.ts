@@ -43,10 +43,10 @@ export interface PlaceSearchEffects {
 }
 
 /**
- * Peers may report that another process is running under this node's name. This node stops if the reports continue for
- * `RIVAL_MS`, and for at least twice `everyMs`. Reports over a shorter time may be false, because a connection to a
- * dead machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts). A real duplicate is reported
- * every second.
+ * This node stops itself if peers keep reporting that another process runs under its name. The reports must continue
+ * for this long, and also for at least twice `everyMs`. A shorter series of reports may be a false alarm, because a
+ * connection to a dead machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts). If the other
+ * process really exists, a report arrives every second.
  */
 const RIVAL_MS: Millis = 5_000;
 const RIVAL_SILENT_MS: Millis = 3_000;

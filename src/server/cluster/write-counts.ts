@@ -6,8 +6,8 @@
  *   the node starts on an older copy   ─ durableWrites 790 ─►   the peer ignores the node's votes and acknowledgements
  *                                      ◄─ rememberedWrites 812  the node learns that its directory cannot be used
  *
- * The first report to each peer has the count from when the log was opened, not the current count. Writes made since
- * then could raise the count above what the peer remembers, and so hide the loss.
+ * The first report to each peer has the count from when the log was opened. The current count could hide the loss,
+ * because new writes may already have raised it above the count that the peer remembers.
  *
  * Only a leader can detect the loss of writes made after the last report: it remembers what each follower has
  * acknowledged, and sends `youForgot`.

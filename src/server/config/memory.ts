@@ -1,7 +1,7 @@
 /**
  * The default limits for memory. They follow from the memory of the machine or container:
  *
- *   with 1 GiB   with 4 GiB
+ *   with 1 GiB   with 4 GiB   limit for
  *       64 MiB      1 GiB     values
  *      204 MiB    768 MiB     clients: two thirds for unread answers and incomplete requests, one third for watches
  */

@@ -12,7 +12,7 @@ export interface NodeSettings {
   readonly peerListen: HostPort;
   /** The address that clients are told to connect to. The default is `clientListen`. */
   readonly clientAdvertise: HostPort;
-  /** Opens the ports beyond loopback without TLS and authentication. */
+  /** Allows the ports to listen on non-loopback addresses without TLS and authentication. */
   readonly insecure: boolean;
   /**
    * The folder with this node's certificate, its key and the CA certificate. If it is set, both ports use TLS.
@@ -35,7 +35,7 @@ export interface NodeSettings {
    */
   readonly auditFile?: string | null;
   /**
-   * Keys whose writes are in the audit trail, in the form of the access rules.
+   * The keys whose writes are recorded in the audit trail: single keys (`config/db`) or prefixes (`config/*`).
    * @default none
    */
   readonly auditWrites?: readonly string[];
@@ -57,7 +57,9 @@ export interface NodeSettings {
   readonly snapshotLogBytes: number;
   /** The exact origins of web pages that may connect; none by default. */
   readonly allowedOrigins: readonly string[];
-  /** Names that a `Host` header may have, in addition to addresses and `localhost`. */
+  /**
+   * Additional host names that are accepted in a request's `Host` header. IP addresses and `localhost` need no entry.
+   */
   readonly allowedHosts: readonly string[];
   /**
    * Proxies whose `X-Forwarded-For` names the client: addresses, and networks in the form `10.0.0.0/8`.

@@ -13,7 +13,7 @@ export interface SettingsInput {
   readonly flags?: Readonly<Record<string, unknown>>;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly file?: SettingsFile | null;
-  /** The memory of the machine, or of the container if that has less. Without it, memory is not limited. */
+  /** The machine's memory, or the container's limit if that is lower. If omitted, memory counts as unlimited. */
   readonly memoryBytes?: number;
 }
 
@@ -99,8 +99,8 @@ export class GivenSettings {
   }
 
   /**
-   * Returns the given value after checking it, or the default. Returns undefined if the default follows from other
-   * settings.
+   * Returns the validated value that the user gave for the setting. If the user gave none, returns the setting's fixed
+   * default, or undefined if it has no fixed default.
    */
   take<T>(setting: Setting<T>): T | undefined {
     const given = this.#given.get(setting.key);

@@ -16,12 +16,12 @@ export interface AuditRecord {
   readonly operation: string;
   /** The affected keys, in the syntax of the access rules: `config/db` or `config/*`. */
   readonly keys?: readonly string[];
-  /** What the operation is applied to, if that is not keys: a member, a lease, a revision. */
+  /** The target of an operation that does not act on keys: a member, a lease or a revision. */
   readonly target?: string;
   readonly outcome: Outcome;
   readonly code?: ErrorCode;
   readonly revision?: Revision;
-  /** The number of refusals that this record stands for; missing for one. */
+  /** The number of refusals that this record summarizes. Omitted if the record describes a single refusal. */
   readonly count?: number;
 }
 

@@ -7,8 +7,8 @@
  *   making a snapshot    2 MiB/s                  2 MiB/s, plus 0.6 times the write rate
  *
  * 80 MiB/s is most of a 1 Gbit/s link. Snapshots are throttled even without writes, because clients may be reading. The
- * next snapshot is due when the log has grown by twice the snapshot's size, so with the factor 0.6 a snapshot finishes
- * shortly before the next.
+ * next snapshot is due when the log has grown by twice the snapshot's size, so a snapshot must be written at 0.5 times
+ * the write rate to finish in time. The factor 0.6 adds a margin.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { HostClock } from './host.ts';
@@ -17,7 +17,8 @@ const MIB = 1024 * 1024;
 /** After this long without a client write, the node counts as quiet and `quietBytesPerSecond` applies. */
 const QUIET_MS = 1_000;
 /**
- * Unused rate accumulates for up to this long and allows a burst, so a peer that was away briefly catches up at once.
+ * Background work may save up unused bandwidth for at most this long, and then spend it in a burst. The burst lets a
+ * peer that was briefly disconnected catch up at once.
  */
 const MADE_UP_MS = 2_000;
 /**
@@ -53,7 +54,7 @@ export class BackgroundPace {
     this.#writtenBytes = writtenBytes;
   }
 
-  /** Begins a transfer of this size. */
+  /** Starts to pace a job of `bytes` bytes. Sets a minimum rate so that the job finishes within `DONE_WITHIN_S`. */
   begin(bytes: number): void {
     this.#leastBytesPerSecond = bytes / DONE_WITHIN_S;
     this.#seenBytes = this.#writtenBytes();

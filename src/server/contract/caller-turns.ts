@@ -56,8 +56,8 @@ export class CallerTurns<Key, Work> {
   }
 
   /**
-   * Removes and returns the work, which uses one turn of its caller. A caller that has used all its turns moves to the
-   * end of the round-robin order.
+   * Removes the work item from the queue and returns it. This uses up one of the caller's round-robin turns. A caller
+   * that has no turns left moves to the end of the round-robin order.
    */
   take(caller: Caller, key: Key): Work | undefined {
     const group = this.#callers.get(caller);

@@ -48,8 +48,8 @@ export const CORE_LIMITS: AllTuning = {
    */
   appendBytesMax: 64 * 1024,
   /**
-   * The size limit of a log entry that batches several requests. It equals the size of an append message and of a frame
-   * (transport/peers/link-tuning.ts).
+   * The size limit of a log entry that batches several requests. It equals the size limit of an append message and that
+   * of a frame between peers (transport/peers/link-tuning.ts).
    */
   entryBytesMax: 64 * 1024,
   /**
@@ -69,13 +69,14 @@ export const CORE_LIMITS: AllTuning = {
   tailBytesMax: 16 * 1024 * 1024,
   checkInvariants: 'cheap',
   /**
-   * The adaptive limit of open reads, or of open writes, never falls below this number. Any machine can handle this
-   * many, and two busy clients can still use their full limit of requests in flight.
+   * The node adapts its limits of open (unanswered) reads and open writes to the load, but never lowers them below this
+   * number. Any machine can handle this many requests. The number also lets two busy clients each have their maximum of
+   * requests in flight.
    */
   openMin: 512,
   /**
-   * The initial limit of open reads, or of open writes. It is less than a second's work, so that the first requests
-   * after a start do not time out before the limit has adapted.
+   * The initial value of the adaptive limits of open (unanswered) reads and open writes. This many requests take less
+   * than a second, so the first requests after a start do not time out while the limits are still adapting.
    */
   openAtFirst: 8_192,
   /**

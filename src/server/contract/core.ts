@@ -12,7 +12,10 @@ export interface RunningCore {
   readonly meters: Meters;
   readonly loop: { readonly view: LeaderView };
   post(event: LoopEvent): void;
-  /** Marks this node's state as wrong. From now on the state is neither saved as a snapshot nor sent to other nodes. */
+  /**
+   * Marks the contents of this node's state machine as incorrect. From then on, they are neither saved as a snapshot
+   * nor sent to other nodes.
+   */
   distrust(): void;
   /** Fetches a snapshot from node `from` that includes at least the log entry `least`. */
   refetch(from: MemberId, least: LogIndex): void;

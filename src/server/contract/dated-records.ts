@@ -25,7 +25,7 @@ export function dateOf(prefix: string, { key }: Pick<KvRecord, 'key'>): number {
 
 type DatedState = Pick<StateMachine, 'isUnfinished' | 'query'>;
 
-/** The date of the newest record with a prefix. */
+/** Tracks the date of the newest record under a key prefix. */
 export class NewestDate {
   readonly #prefix: string;
   readonly #state: () => DatedState | undefined;

@@ -12,7 +12,7 @@ export interface LeaderLoss {
   readonly lostAt: Millis;
 }
 
-/** The leader as this node knows it, and since when there has been none. */
+/** Tracks which node is the leader, as far as this node knows, and for how long the cluster has had no leader. */
 export class LeaderView {
   readonly self: MemberId;
   #term: Term = 0;
@@ -27,9 +27,10 @@ export class LeaderView {
   #linksEver = 0;
 
   /**
-   * The first sequence number for the batches of requests that this node forwards to the leader. The consensus core can
-   * restart within one process, and answers to batches from before the restart may still arrive. So the number must
-   * exceed all earlier ones. It is the clock times 1000, because a node sends fewer than 1000 batches per millisecond.
+   * The first sequence number for the batches of requests that this node forwards to the leader. It must exceed all
+   * numbers used earlier, because the consensus core can restart within one process and then still receive answers to
+   * older batches. The clock's milliseconds times 1000 meet that condition: a node sends fewer than 1000 batches per
+   * millisecond.
    */
   readonly firstBatch: number;
 
@@ -70,7 +71,7 @@ export class LeaderView {
     return this.isLeader || this.reachableLeader !== null;
   }
 
-  /** Whether there is no leader because the last one is transferring its leadership. */
+  /** True if the cluster has no leader at present because a leadership transfer is in progress. */
   get isHandover(): boolean {
     return this.#isHandover;
   }

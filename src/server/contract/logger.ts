@@ -2,8 +2,8 @@ import type { Explain } from '../../raft/contract/explain.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 
 /**
- * The logger that a node needs: data first, then the message, as in pino. Bytes from the network are never logged at
- * `info`.
+ * The logger that a node needs. As in pino, each method takes the data first and then the message. Bytes received from
+ * the network are never logged at level `info`.
  */
 export interface Logger {
   error(data: object, message: string): void;
@@ -11,7 +11,7 @@ export interface Logger {
   info(data: object, message: string): void;
   debug(data: object, message: string): void;
   trace?(data: object, message: string): void;
-  /** Without this method, nothing is logged at `debug` and `trace`. */
+  /** Returns true if the log level is enabled. A logger that lacks this method gets no `debug` or `trace` messages. */
   isLevelEnabled?(level: string): boolean;
 }
 

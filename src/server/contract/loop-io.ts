@@ -48,7 +48,7 @@ export type LoopEvent =
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /** The log was compacted up to this index. */
   | { readonly type: 'compacted'; readonly base: LogIndex }
-  /** The access rules have changed. null: there are none, and every caller may do everything. */
+  /** The access rules have changed. If `rules` is null, there are no rules and every caller may do everything. */
   | { readonly type: 'rules'; readonly rules: AccessRules | null }
   /** This node is short of disk space or memory, or has enough again. A shortage is reported repeatedly. */
   | { readonly type: 'space'; readonly of: Resource; readonly isShort: boolean }
@@ -107,9 +107,9 @@ export interface NodeLoopOptions {
   readonly limits: NodeLimits;
   /** The size limit of a log entry that batches several requests. A larger request gets an entry of its own. */
   readonly entryBytesMax: number;
-  /** `Admission` limits the number of open reads, and of open writes. It never lowers these limits below this value. */
+  /** The lower bound for the adaptive limits of open (unanswered) reads and open writes. See `Admission`. */
   readonly openMin: number;
-  /** The value that both limits have when the node starts. */
+  /** The initial value of the adaptive limits of open (unanswered) reads and open writes. */
   readonly openAtFirst: number;
   readonly heldBytesMax: number;
   /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */
@@ -128,7 +128,10 @@ export interface NodeLoopOptions {
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
   readonly heartbeatMs: Millis;
-  /** If there is no leader for twice this time, requests that need one fail with NO_QUORUM. */
+  /**
+   * The longest election timeout. After twice this time without a leader, requests that need a leader fail with
+   * NO_QUORUM.
+   */
   readonly electionTimeoutMaxMs: Millis;
   readonly meters: Meters;
   /** @default null: every caller may do everything */

@@ -177,8 +177,8 @@ export class RequestTable {
   }
 
   /**
-   * Returns how many open requests a connection may have, out of a total of `of`. The total is divided among the active
-   * callers by weight, and each caller's part equally among its active connections.
+   * Returns a connection's fair share of `of`, the node's limit of open requests. The limit is divided among the active
+   * callers by weight. Each caller's part is then divided equally among that caller's active connections.
    */
   fairShare({ connection, caller }: Sender, of: number): number {
     const busy = this.#busy.get(caller)?.connections ?? 0;

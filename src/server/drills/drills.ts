@@ -19,7 +19,10 @@ import type { DrillFacts } from './records.ts';
 import { dateOf, datedKey, NewestDate } from '../contract/dated-records.ts';
 import type { FaultName, Faults } from '../contract/faults.ts';
 
-/** The minimum time between the starts of two drills, on any leader. It is longer than a fault and an election. */
+/**
+ * The minimum time between the starts of two drills (failover tests), even if the leader has changed in between. It is
+ * longer than the injected fault plus an election.
+ */
 export const BETWEEN_DRILLS_MS = 10_000;
 const TIMEOUT_MS = 2_000;
 
@@ -82,7 +85,8 @@ export class Drills {
     if (!(await this.#written(recordDrill(key, facts, records, revision)))) {
       throw refused('another drill has just begun');
     }
-    // Check again that this node leads: the write also succeeds if it was forwarded to a new leader.
+    // Check again that this node is the leader. The successful write of the drill's record does not prove that, because
+    // the write may have been forwarded to a new leader.
     this.#allowed();
     return { ...facts, key };
   }

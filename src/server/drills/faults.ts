@@ -1,6 +1,6 @@
 /**
- * The faults of a drill. Each ends by itself after a time, because the client that requested it may be gone by then.
- * They exist only on a node that was started with `drills`.
+ * Implements the faults that a drill (a failover test) injects. Each fault ends on its own after a set time, because
+ * the client that requested it may have disconnected by then. Faults are available only if the setting `drills` is on.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { NodeSettings } from '../config/settings.ts';
@@ -9,7 +9,7 @@ import type { NodeHost } from '../contract/host.ts';
 import type { Logger } from '../contract/logger.ts';
 import { PeerGate } from './peer-gate.ts';
 
-/** Returns the host with support for drills. */
+/** Wraps `host` so that drills (failover tests) can pause the node or cut its peer connections. */
 export function withFaults(host: NodeHost, settings: NodeSettings, log: Logger): NodeHost {
   const gate = new PeerGate(host.clock);
   const faults: Faults = {

@@ -28,8 +28,9 @@ export class PeerGate {
   }
 
   /**
-   * Registers an outgoing peer connection. While a drill isolates this node, the connection is allowed to open and is
-   * then closed. Closing it earlier would be reported as an error of the peer.
+   * Registers an outgoing peer connection. While a drill isolates this node, the connection is closed right after it
+   * has opened. It is not closed sooner, because an aborted connection attempt would be reported as an error of the
+   * peer.
    */
   watched(socket: DialledSocket): DialledSocket {
     socket.on('open', () => void this.letsIn(socket));

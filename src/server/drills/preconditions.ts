@@ -13,7 +13,7 @@ export type DrilledStatus = Pick<
   'id' | 'role' | 'leader' | 'commitIndex' | 'shortOfSpace' | 'contested'
 > & { readonly members: readonly Pick<NodeStatus['members'][number], 'id' | 'role' | 'linked'>[] };
 
-/** Returns why the leader allows no drill now, or null if it does. */
+/** Returns the reason why a drill (a failover test) must not run now, or null if it may run. */
 export function drillRefusal(
   status: DrilledStatus,
   followers: readonly Pick<PeerStatus, 'id' | 'state' | 'match' | 'contactAt'>[],

@@ -1,13 +1,13 @@
 /**
- * Decides which web pages of other origins may read from this node: the dashboards that other members serve. So an open
- * dashboard keeps working when its own node fails. A page is recognized by its `Origin` header, which must be the
- * client address of a member.
+ * Decides which cross-origin web pages may read from this node. Only the dashboards that other members serve are
+ * allowed, so that an open dashboard keeps working when the node that served it fails. Such a page is recognized by its
+ * `Origin` header, which must be the client address of a member.
  */
 const LOOPBACK = /^(?:127\.\d+\.\d+\.\d+|\[::1\]|localhost)$/u;
 
 export class DashboardOrigins {
   readonly #scheme: string;
-  /** The origins of each member, in the form that browsers send. They remain after a member was removed. */
+  /** The origins of each member's dashboard, as browsers send them in `Origin`. Removed members keep their entries. */
   readonly #origins = new Map<string, readonly string[]>();
 
   /** `isSecure` is true if the cluster uses TLS. Pages that were loaded over plain HTTP are then refused. */

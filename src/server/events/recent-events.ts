@@ -14,7 +14,7 @@ import { DashboardOrigins } from './dashboard-origins.ts';
 import { NodeEvents, type NodeEvent } from './node-events.ts';
 import { RequestLoad, type LoadSample } from './request-load.ts';
 
-/** The answer of `/v1/events`. Times count from the start of the node, because the time of day may be wrong. */
+/** The response of `/v1/events`. Times are relative to the start of the node, because the wall clock may be wrong. */
 export interface RecentPast {
   /**
    * The milliseconds since the node was started. A client that passes this as the next `sinceMs` gets every event once.

@@ -46,7 +46,7 @@ export function sendBody(
   else bodies.send(response, body, caller);
 }
 
-/** Answers a browser's preflight request: the page may send its token (CORS). */
+/** Answers a browser's CORS preflight request. Allows the page to send GET requests with an `authorization` header. */
 export function sendMayRead(response: ServerResponse): void {
   response.writeHead(204, {
     'access-control-allow-methods': 'GET',

@@ -39,13 +39,13 @@ export interface HttpNode {
     message: Extract<ClientMessage, { type: 'read' | 'write' }>,
     response: EventEmitter,
   ): Promise<ServerMessage>;
-  /** Transfers leadership. null selects the follower with the longest log. */
+  /** Transfers leadership to node `to`. If `to` is null, the follower with the longest log is chosen. */
   transfer(to: string | null): Promise<TransferOutcome>;
   /** Begins to add or remove a member. Returns false if nothing has to change. Throws the errors of `membershipFor`. */
   changeMembers(wish: MemberWish): boolean;
   /**
-   * Takes a snapshot that contains every write that was acknowledged before the call. `timeoutMs` limits only the
-   * linearizable read that ensures this. The caller must release the snapshot.
+   * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it first performs
+   * a linearizable read; `timeoutMs` applies only to that read. The caller must release the snapshot.
    */
   takeSnapshot(timeoutMs: number): Promise<HeldSnapshot>;
   /** Records that a client has received a complete snapshot. */

@@ -35,7 +35,7 @@ import { readBody } from './request-body.ts';
 import type { HttpNode } from './http-node.ts';
 
 const PATH_PREFIX = '/v1/kv/';
-/** The revision that stands for the current state. */
+/** The special revision number with which a query reads the current state instead of a past revision. */
 const PRESENT = 0;
 
 export async function serveKey(
@@ -135,7 +135,7 @@ function rangeOf(url: HttpTarget, reverse: boolean): KeyRange {
   if (after.length === 0) return range;
   const { start, end } = range;
   if (reverse) return isBefore(after, end) ? { start, end: after } : range;
-  // The next possible key after `k` is `k` with a zero byte.
+  // Continue at the smallest key that is greater than `after`, which is `after` followed by a zero byte.
   const next = Buffer.concat([after, Buffer.of(0)]);
   return Buffer.compare(next, start) > 0 ? { start: next, end } : range;
 }
@@ -159,7 +159,9 @@ interface ReadOutcome {
   /** The revision that was read: `atRevision` if the request has that parameter, otherwise the current revision. */
   readonly revision: number;
   readonly result: GetResult | ScanResult;
-  /** The key after which the next page begins, for a scan with `atRevision` or a revision filter; otherwise null. */
+  /**
+   * The key after which the next page of the scan begins. Set only for scans with `atRevision` or a revision filter.
+   */
   readonly resume: Bytes | null;
 }
 

@@ -27,7 +27,7 @@ function* partsOf(value: Bytes): Generator<Uint8Array> {
   for (let at = 0; at < value.length; at += VALUE_PART_BYTES) yield value.subarray(at, at + VALUE_PART_BYTES);
 }
 
-/** Bytes that are not UTF-8 become `{ "b64": … }`. */
+/** Converts bytes to a JSON value: a string if they are valid UTF-8, otherwise `{ "b64": … }`. */
 export function bytesJson(bytes: Bytes): string | { readonly b64: string } {
   const buffer = asBuffer(bytes);
   return isUtf8(buffer) ? buffer.toString('utf8') : { b64: buffer.toString('base64') };

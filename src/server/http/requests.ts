@@ -61,7 +61,10 @@ const INTERRUPTIONS = {
   behind: { code: 'NO_QUORUM', message: 'the node was far behind and is installing a snapshot; try again' },
 } as const;
 
-/** Passes HTTP requests to the node's event loop. Each request is a connection with one message and one answer. */
+/**
+ * Passes HTTP requests to the node's event loop. The loop sees each HTTP request as a separate client connection that
+ * sends one message and receives one answer.
+ */
 export class HttpRequests
   implements Omit<HttpNode, 'caller' | 'require' | 'audit' | 'submit' | 'takeSnapshot'>
 {
@@ -241,8 +244,9 @@ export class HttpRequests
   }
 
   /**
-   * Delivers a message of the loop to an open HTTP request. Returns false if the connection is not such a request.
-   * Messages other than answers (welcome, topology) are ignored.
+   * Delivers a message from the node's event loop to the HTTP request that `connection` stands for. Returns false if
+   * `connection` is not an open HTTP request. Messages that are not answers, such as `welcome` and `topology`, are
+   * ignored.
    */
   answered(connection: ConnectionId, message: ServerMessage): boolean {
     const open = this.#open.get(connection);

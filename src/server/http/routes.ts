@@ -86,8 +86,8 @@ interface Order {
   readonly method: 'GET' | 'POST';
   readonly need: Need;
   /**
-   * Returns the target to name in the audit record. Returns null if the route writes no record, because the request
-   * changes nothing or because the node's event loop audits it.
+   * Returns the target to name in the audit record, or null if the route must not write an audit record. No record is
+   * needed if the request changes nothing, or if the node's event loop already audits the request.
    */
   readonly target: (url: HttpTarget) => string | null;
   readonly serve: (response: ServerResponse, url: HttpTarget, node: HttpNode) => void | Promise<void>;
@@ -137,7 +137,7 @@ const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
       serve: serveMembers,
     },
   ],
-  // This route does not support HEAD, because the length is known only after the snapshot was made.
+  // The snapshot route does not support HEAD, because the content length is known only after taking the snapshot.
   [
     '/v1/snapshot',
     {
@@ -162,10 +162,12 @@ async function serveOrder(
 }
 
 /**
- * Refuses an administrative request with the wrong method or without `ORDER_HEADER`, and then returns true. The header
- * prevents cross-site request forgery: a web page can make a browser send GET and POST requests to any address, but
- * adding a header needs a CORS preflight, which the node refuses. Checking `Sec-Fetch-Site` or `Origin` is not enough:
- * browsers omit the former for plain HTTP addresses other than localhost, and the latter for a GET.
+ * Refuses an administrative request that has the wrong method or lacks `ORDER_HEADER`. Returns true if it refused.
+ *
+ * The header prevents cross-site request forgery. A web page can make a browser send GET and POST requests to any
+ * address, but a custom header needs a CORS preflight, which the node refuses. Checking the browser's own headers is
+ * not enough: browsers omit `Origin` for a GET, and omit `Sec-Fetch-Site` for plain HTTP addresses other than
+ * localhost.
  */
 function refuseOrder(
   { method, headers }: IncomingMessage,

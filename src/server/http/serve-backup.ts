@@ -50,7 +50,10 @@ export interface Backup {
   readonly pieces: AsyncIterable<Uint8Array>;
 }
 
-/** Takes a snapshot, passes it to `save` as a file, and records the backup when all of it was saved. */
+/**
+ * Takes a snapshot and passes it to `save` in the format of a backup file. When `save` has succeeded, records the time
+ * of the backup.
+ */
 export async function saveBackup(
   node: Pick<HttpNode, 'takeSnapshot' | 'backedUp'>,
   timeoutMs: number,
@@ -76,7 +79,7 @@ export interface MinimumPace {
   readonly everyMs: number;
 }
 
-/** Passes data through, and fails if the reader is slower than the minimum. */
+/** Returns a pass-through stream that fails if its reader consumes fewer than `bytes` bytes per `everyMs`. */
 export function atLeast({ bytes, everyMs }: MinimumPace): Transform {
   let taken = 0;
   const look = setInterval(() => {

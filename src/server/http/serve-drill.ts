@@ -11,8 +11,8 @@ export async function serveDrill(response: ServerResponse, url: HttpTarget, dril
   const order = orderOf(url);
   if (flag(url, 'dryRun')) return sendJson(response, 200, await drills.check(order));
   const begun = await drills.begin(order);
-  // The fault begins after the response was sent, so that the client can measure the outage from that moment. If the
-  // client has disconnected before, there is no fault.
+  // Inject the fault only after the response was sent, so that the client can measure the outage from that moment. If
+  // the client disconnects before the response is sent, no fault is injected.
   response.once('finish', () => drills.strike(order));
   sendJson(response, 200, begun);
 }
