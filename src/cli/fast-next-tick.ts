@@ -1,9 +1,10 @@
 import { createHook } from 'node:async_hooks';
 
 /**
- * Keeps one of the objects that `process.nextTick` creates alive for good. Otherwise a full garbage collection frees
- * their hidden class, and V8 builds all later ones in a slow way: 500 ns instead of 100, which is 4 % of a leader's time
- * for etcd clients. Call this first, because loading the code of a command can already cause such a collection.
+ * Keeps `process.nextTick` fast by holding a permanent reference to one of its internal tick objects. Without that
+ * reference, a full garbage collection frees the objects' hidden class, and each later call takes 500 ns instead of
+ * 100 ns. That costs a leader 4 % of its time when it serves etcd clients. Call this function first at startup, because
+ * even loading a command's code can trigger a full collection.
  */
 export function keepNextTickFast(): void {
   const kept: object[] = [];

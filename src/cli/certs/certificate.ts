@@ -1,7 +1,7 @@
 /**
- * Certificates (RFC 5280) for the nodes and clients of one cluster. Node.js can sign and read certificates, but not
- * create them. Keys use the curve P-256, which all TLS versions support; a handshake takes a tenth of the time of one
- * with RSA.
+ * Creates certificates (RFC 5280) for the nodes and clients of one cluster. Node.js can sign data and parse
+ * certificates, but has no API to create a certificate. Keys use the curve P-256, which all TLS versions support. A
+ * handshake with P-256 is ten times faster than with RSA.
  */
 import { createHash, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
@@ -34,8 +34,8 @@ const SIGNATURES: Readonly<Record<string, x509.AlgorithmIdentifier>> = {
 };
 
 /**
- * Creates a certificate that `by` signs, or that signs itself if `by` is missing. Throws if the key's type is not in
- * `SIGNATURES`.
+ * Creates a certificate that is signed by the CA `by`. Without `by`, the certificate is self-signed. Throws if the type
+ * of the signing key is not in `SIGNATURES`.
  */
 export function issue(subject: Subject, now: number, by?: Owned): Owned {
   const { privateKey: key, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });

@@ -140,8 +140,8 @@ export async function askCluster(
 }
 
 /**
- * Combines the answers into a report with one entry for each node. Throws if no node answered. If all members answered,
- * addresses that did not answer are ignored, because they can only be alternative addresses of those members.
+ * Combines the answers into a report with one entry for each node. Throws if no node answered. If every member answered
+ * at some address, the addresses that did not answer are left out of the report.
  */
 export function reportOf(answers: readonly Answer[], homes: ReadonlyMap<string, string>): ClusterReport {
   const up = distinct(answers);
@@ -159,8 +159,8 @@ export function reportOf(answers: readonly Answer[], homes: ReadonlyMap<string, 
 }
 
 /**
- * Returns the members as the leader knows them. Without a leader it uses the node that has applied most entries,
- * because a node that was down may not know yet that a member was removed.
+ * Returns the leader's list of members. If there is no leader, returns the list of the node with the highest applied
+ * index, because a node that is behind may still list a removed member.
  */
 export function membersIn({ nodes, leader }: Pick<ClusterReport, 'nodes' | 'leader'>): readonly Member[] {
   const up = nodes.flatMap(({ status }) => (status === null ? [] : [status]));
@@ -178,8 +178,11 @@ export function votersIn(report: ClusterReport): readonly NodeReport[] {
 }
 
 /**
- * Returns a node's state for display. A non-voting member is `learner` or `leaving`. A voter is `down` if it did not
- * answer. Otherwise the state is its Raft role if it is serving, or its phase (such as `starting`) if it is not.
+ * Returns a node's state for display:
+ * - `learner` or `leaving` for a non-voting member
+ * - `down` for a voter that did not answer
+ * - the Raft role for a voter that is serving clients
+ * - the phase, such as `starting`, for any other voter
  */
 export function stateOf(report: ClusterReport, { id, status }: NodeReport): string {
   const part = membersIn(report).find((member) => member.id === id)?.role ?? 'voter';

@@ -109,7 +109,8 @@ export async function withClient(
 const SILENT_MS = 2_000;
 
 async function valueFrom({ stdin, stderr }: Io, signal: AbortSignal): Promise<Uint8Array> {
-  // Node.js would read a directory as an empty file, and an empty value would be stored.
+  // Reject a directory as standard input. Node.js would read it as an empty file, so the command would store an empty
+  // value.
   if (stdin.fd !== undefined && fstatSync(stdin.fd).isDirectory()) {
     throw new QuorateError('INVALID_ARGUMENT', 'standard input is a directory');
   }

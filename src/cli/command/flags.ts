@@ -1,7 +1,7 @@
 /**
- * Flags, each with an environment variable: `--timeout 3s` is `QUORATE_TIMEOUT=3s`. Flags that decide what happens to
- * data have no variable: the conditions of a write, the range of a delete, `--yes`. Otherwise an exported variable
- * could change the meaning of a line in a script.
+ * Defines command-line flags. Most flags can also be set by an environment variable, such as `QUORATE_TIMEOUT=3s` for
+ * `--timeout 3s`. Flags that affect which data is changed (write conditions, the range of a delete, `--yes`) have no
+ * variable, so that the environment cannot change what a command in a script does.
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
@@ -26,8 +26,8 @@ export function flag(
 }
 
 /**
- * Makes `applyVariables` ignore the option's environment variable under a condition. The condition, `typed`, is called
- * with the flags that were given on the command line.
+ * Makes `option` ignore its environment variable whenever the predicate `typed` returns true. The predicate receives
+ * the flags that were given on the command line.
  */
 export function unless(option: Option, typed: (flags: Readonly<Record<string, unknown>>) => boolean): Option {
   overruled.set(option, typed);
@@ -41,7 +41,7 @@ export function callFlag(flags: string, about: string, parse?: (text: string) =>
   return option;
 }
 
-/** Sets each option that the command line does not set from its environment variable. */
+/** Fills in options from their environment variables. An option given on the command line keeps its value. */
 export function applyVariables(command: Command, env: Readonly<Record<string, string | undefined>>): void {
   const typed = { ...command.opts() };
   for (const option of command.options) {

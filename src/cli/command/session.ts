@@ -16,5 +16,8 @@ export interface KeySession {
   readonly ends: (code: ExitCode) => void;
 }
 
-/** Runs `use` with a connection for one command. The command line opens a new one; the demo's shell shares its own. */
+/**
+ * Calls `use` with a connection to the cluster. On the command line, each command opens its own connection. In the
+ * `demo` shell, all commands share one connection.
+ */
 export type RunWithSession = (command: Command, use: (session: KeySession) => Promise<void>) => Promise<void>;

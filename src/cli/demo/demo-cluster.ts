@@ -112,8 +112,9 @@ const MALLOC = [
 ].join(':');
 
 /**
- * Returns the environment for the demo's nodes: that of this process, without the variables that would give all nodes
- * the same id or address. By default, each node gets an equal share of this machine's memory, and drills are allowed.
+ * Returns the environment for the demo's nodes. It is a copy of `env` without the variables that would give all nodes
+ * the same id or address. It adds defaults that divide this machine's memory equally among the nodes and allow
+ * `quorate drill`.
  */
 function nodeEnvironment(env: NodeJS.ProcessEnv, nodes: number): NodeJS.ProcessEnv {
   const { QUORATE_CONFIG: _config, QUORATE_ADVERTISE: _advertise, ...rest } = env;

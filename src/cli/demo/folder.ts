@@ -37,7 +37,7 @@ export async function openFolder(kept: string | undefined, nodes: number): Promi
     await mkdir(folder, { recursive: true, mode: 0o700 });
     await writeFile(path.join(folder, MARKER), `${JSON.stringify({ nodes })}\n`);
   } catch (cause) {
-    // Remove a temporary folder again: on a full disk, creating it can succeed while writing into it fails.
+    // Clean up the temporary folder. On a full disk, the folder may have been created even though the write failed.
     if (kept === undefined) await rm(folder, { recursive: true, force: true });
     throw unusable(folder, cause instanceof Error ? cause.message : String(cause), cause);
   }

@@ -29,7 +29,7 @@ interface Life {
   /** Resolves when the node serves clients. Rejects if the process exits before that. */
   readonly ready: Promise<void>;
   readonly end: Promise<Death>;
-  /** True if the demo ended the node itself. */
+  /** True if the demo stopped or killed the node on purpose. */
   wanted: boolean;
 }
 

@@ -65,7 +65,10 @@ async function taken(
   });
 }
 
-/** Looks for a base port at which all ports are free, in steps of 100 from the planned one; null after 100 steps. */
+/**
+ * Returns another base port at which all of the demo's ports are free. Tries the planned base port plus 100, plus 200,
+ * and so on. Returns null if none of 100 candidates works.
+ */
 async function freeBase(plans: readonly NodePlan[], isFree: PortTest): Promise<number | null> {
   const base = plans[0]?.clientPort ?? 0;
   for (let candidate = base + 100; candidate <= base + 10_000; candidate += 100) {
@@ -82,7 +85,9 @@ async function allFree(plans: readonly NodePlan[], isFree: PortTest): Promise<bo
   return true;
 }
 
-/** Whether this process can listen on the port at 127.0.0.1. False also if another program listens on all addresses. */
+/**
+ * Whether this process can listen on the port at 127.0.0.1. A program that listens on 0.0.0.0 also occupies the port.
+ */
 export function portIsFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

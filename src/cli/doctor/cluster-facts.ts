@@ -1,4 +1,7 @@
-/** The facts that the checks use. A fact that an older node does not report is null, and is not checked. */
+/**
+ * The data about a cluster that the checks of `quorate doctor` examine. If a node runs an older version that does not
+ * report a field, the field is null and the checks skip it.
+ */
 import * as v from 'valibot';
 import { membersIn, votersIn } from '../cluster/status.ts';
 import type { ClusterReport, KnownStatus, NodeReport } from '../cluster/status.ts';

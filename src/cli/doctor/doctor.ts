@@ -46,8 +46,8 @@ export interface Diagnosis {
 }
 
 /**
- * Maximum number of times that one `doctor` run polls the cluster. At one poll per second, this is longer than the
- * `settledMs` threshold, during which a node counts as just started.
+ * Maximum number of times that one `doctor` run polls the cluster, at one poll per second. This gives a node that has
+ * just started enough time to settle (the `settledMs` threshold).
  */
 const LOOKS_MAX = 12;
 

@@ -11,7 +11,7 @@ const NODE_TIMEOUT_MS = 1_000;
 export interface ElectionWatch {
   /** When another node first suspected that the leader had failed. */
   readonly noticedMs: number | null;
-  /** When another node first had a new leader, or became it. */
+  /** When one of the other nodes first reported a new leader, which may be that node itself. */
   readonly electedMs: number | null;
   readonly leader: string | null;
 }

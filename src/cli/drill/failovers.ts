@@ -12,7 +12,9 @@ const recordSchema = v.object({
   /** `noticedMs`, `electedMs` and `servedMs` are measured from the last contact with the old leader. */
   noticedMs: v.number(),
   electedMs: v.number(),
-  /** When the new leader could answer requests: the time without service. */
+  /**
+   * The duration of the outage: from the last contact with the old leader until the new leader could serve requests.
+   */
   servedMs: v.number(),
 });
 
@@ -39,11 +41,11 @@ export interface Reliability {
   readonly count: number;
   /** The time from the first recorded failover until now; null if no failover is recorded. */
   readonly periodMs: number | null;
-  /** The mean time of service between two failovers. */
+  /** Mean time between failures: the average uptime from one failover to the next. */
   readonly mtbfMs: number | null;
-  /** The mean time without service. */
+  /** Mean time to recovery: the average duration of an outage. */
   readonly mttrMs: number | null;
-  /** The part of the period with service, from 0 to 1. */
+  /** The fraction of `periodMs` during which the cluster was available, from 0 to 1. */
   readonly availability: number | null;
 }
 

@@ -1,4 +1,6 @@
-/** Asks the leader to begin a drill's fault, or, as a dry run, whether it would accept the drill. */
+/**
+ * Sends the request that makes the leader inject a drill's fault. A dry run only asks whether the leader would accept.
+ */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import * as v from 'valibot';

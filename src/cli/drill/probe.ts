@@ -20,7 +20,9 @@ const TTL_MS = 10_000;
 const PREFIX = '~drill-probe/';
 
 export interface Kept {
-  /** Acknowledged writes that are missing, or have another revision than the one acknowledged. */
+  /**
+   * The keys of acknowledged writes that were lost: the key is missing, or its revision is not the acknowledged one.
+   */
   readonly lost: readonly string[];
   /** Writes that took effect more than once. */
   readonly twice: readonly string[];

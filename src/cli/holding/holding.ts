@@ -84,8 +84,8 @@ async function hold(
       const tickets = `quorate scan '${lineText(kind, name)}' lists the tickets: the first has it`;
       throw withHint(error, kind === 'lock' ? `quorate lock-status '${name}' shows who has it` : tickets);
     }
-    // Report `not-applied`, although the write that joins the lock's wait queue may still be committed. Its key is
-    // attached to a lease that is no longer renewed, so the key will expire.
+    // The write that adds this client's key to the lock's wait queue may still be committed. Reporting `not-applied` is
+    // safe anyway: the key's lease is no longer renewed, so the key will expire.
     const message = `no attempt for ${kind} ${name} was possible: the cluster did not answer in time`;
     throw new QuorateError(error.code, message, { outcome: 'not-applied', cause: error });
   }

@@ -34,7 +34,8 @@ const GROUP: ProcessGroup = {
   },
   isAlive: ({ pid }) => {
     if (pid === undefined || !sent(-pid, 0)) return false;
-    // Signal 0 also finds zombies, which may never be reaped in a container. So on Linux, check /proc for live ones.
+    // The test with signal 0 above also succeeds for zombie processes, which may never be reaped in a container. On
+    // Linux, therefore, check in /proc that the group has a live process.
     const isLinux = factsOf(process.pid) !== null;
     return !isLinux || runningProcesses().some(({ group }) => group === pid);
   },

@@ -16,12 +16,13 @@ export function runningProcesses(): readonly ProcessFacts[] {
 export function factsOf(pid: number): ProcessFacts | null {
   const line = read(() => readFileSync(`/proc/${pid}/stat`, 'latin1'));
   if (line === null) return null;
-  // The line looks like `7 (any name, even ") (") S 1 7 7 …`: state, parent, group, session.
+  // The line has the form `PID (NAME) STATE PARENT GROUP SESSION …`. NAME may contain spaces and parentheses, so parse
+  // from the last `)`.
   const [state = '', , group, session] = line.slice(line.lastIndexOf(')') + 2).split(' ');
   return 'ZX'.includes(state) ? null : { pid, group: Number(group), session: Number(session) };
 }
 
-/** Whether the process was started with this environment variable, directly or through another process. */
+/** Whether the process `pid` was started with the environment variable `name` set to `value`. */
 export function hasVariable(pid: number, name: string, value: string): boolean {
   const variables = read(() => readFileSync(`/proc/${pid}/environ`, 'utf8'));
   return variables?.split('\0').includes(`${name}=${value}`) === true;

@@ -1,6 +1,6 @@
 /**
- * Handles signals of `lock` and `elect`. While they wait, a signal ends the wait. Once the command runs, signals are
- * passed on to it.
+ * Handles signals for `quorate lock` and `quorate elect`. While the process waits for the lock, a stop signal cancels
+ * the wait. Once the child command runs, signals are relayed to the child.
  */
 import type { HeldCommand } from './held-command.ts';
 

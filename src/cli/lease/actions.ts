@@ -11,7 +11,10 @@ import type { KeySession } from '../command/session.ts';
 
 /** The longest delay that `setTimeout` accepts. A lease's renewal interval can be longer, so it is capped at this. */
 const PAUSE_MS_MAX = 2 ** 31 - 1;
-/** Delay before retrying a failed renewal. It is short because the failed call has usually used up its timeout. */
+/**
+ * Delay before retrying a failed renewal. It is short because the failed call has usually already waited for its whole
+ * timeout.
+ */
 const AGAIN_MS = 100;
 
 export async function grant(
@@ -82,7 +85,7 @@ export async function revoke(db: Db, out: Output, id: bigint): Promise<void> {
 
 export async function revokeAllOf(db: Db, out: Output, caller: string): Promise<void> {
   const revoked = await endAll(ofCaller(db.leases.list(), caller), async ({ id }) => {
-    // A lease may have ended since it was listed. That is no error, but it is not counted as revoked.
+    // A lease may have expired since it was listed. Ignore LEASE_NOT_FOUND, and do not count such a lease as revoked.
     return await db.leases.revoke(id).then(
       () => true,
       (error: unknown) => {

@@ -4,7 +4,7 @@ import type { Plan } from '../../sim/index.ts';
 import { scheduleTable } from './schedule.ts';
 import type { SimFlags } from './flags.ts';
 
-/** Most runs spent on reducing a failing seed to its relevant faults. Each run simulates the whole seed again. */
+/** Maximum number of reruns used to find out which faults make a seed fail. Each rerun simulates the whole seed. */
 const MINIMISE_RUNS_MAX = 40;
 const STORY_LINES = 60;
 

@@ -46,7 +46,7 @@ class Campaign {
     this.#io = io;
     this.#out = outputFor(io, flags.output);
     this.#options = planOptions(flags);
-    // The default seed is random, but has at most nine digits so that it is easy to pass on.
+    // The default seed is random. It has at most nine digits, so that it is easy to copy and share.
     this.#firstSeed = flags.seed ?? randomInt(1_000_000_000);
     this.#total = seedCount(flags);
     this.#progress = new Progress(io.stderr);

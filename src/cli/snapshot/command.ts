@@ -9,7 +9,7 @@ import type { Io } from '../terminal/io.ts';
 import { FORMATS } from '../terminal/output.ts';
 import type { RestoreFlags } from './files.ts';
 
-/** Runs a command that Ctrl-C and SIGTERM end in an orderly way. */
+/** Calls `run` with a signal that aborts on Ctrl-C or SIGTERM, so that the command can stop gracefully. */
 export type RunInterruptible = (run: (interrupt: AbortSignal) => Promise<void>) => Promise<void>;
 
 export function addSnapshot(parent: Command, io: Io, interruptible: RunInterruptible): void {

@@ -55,8 +55,8 @@ export async function restoreSnapshot(
 }
 
 /**
- * Rethrows an error. For disk errors, it replaces the hint, which is meant for a running node, with one about
- * `--output`.
+ * Rethrows `error`. A disk error gets a new hint that suggests another `--output`, because its original hint is meant
+ * for a running node.
  */
 function notMade(error: unknown): never {
   if (!QuorateError.is(error) || (error.code !== 'IO_FAILED' && error.code !== 'NO_SPACE')) throw error;

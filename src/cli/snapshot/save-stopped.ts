@@ -1,4 +1,7 @@
-/** `snapshot save --data`: saves the data directory of a stopped node, for when there is no majority to ask. */
+/**
+ * `snapshot save --data`: creates a snapshot from the data directory of a stopped node. This works even if the cluster
+ * has lost its quorum.
+ */
 import { realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { Writable } from 'node:stream';

@@ -22,7 +22,10 @@ export async function saveSnapshot(out: Output, options: SaveOptions): Promise<v
   });
 }
 
-/** Asks the followers first, because the leader has more work. If a node refuses, the next one is asked. */
+/**
+ * Downloads a snapshot to `target`, trying one node after another. Followers are tried first, to keep load off the
+ * leader.
+ */
 async function fromAnyNode({ nodes }: ClusterReport, target: string, options: SaveOptions): Promise<void> {
   const up = nodes.filter(({ status }) => status !== null);
   const followers = up.filter(({ status }) => status?.role !== 'leader');

@@ -45,8 +45,8 @@ function wayBack({ id, clusterName, dataDir, peers }: NodeSettings, line: string
 }
 
 /**
- * Returns the command line as it was typed, so that it can be used again. Settings from variables and files are left
- * out.
+ * Reconstructs the `quorate start` command line that the user typed, for use in hints. Settings that came from
+ * environment variables or files are left out.
  */
 export function lineOf(command: Command): string {
   const words = command.options.flatMap((option) => {

@@ -20,7 +20,7 @@ import { withWayBack } from './recovery-hints.ts';
 const MIB = 1_024 * 1_024;
 
 export interface StartOptions {
-  /** File descriptor 3 is a pipe from the parent process. When it closes, this node ends. */
+  /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
   readonly dieWithParent: boolean;
   /** The command line that started the node. */
   readonly line: string;
@@ -76,9 +76,9 @@ function sayReady(node: RunningNode, io: Io): void {
 }
 
 /**
- * Returns a function that says whether SIGHUP should stop the node. It should only if the node was started on a
- * terminal. Without a terminal, SIGHUP usually means something else, such as log rotation. This rule also makes `nohup`
- * work: `nohup` sets SIGHUP to be ignored, but Node.js resets that at startup.
+ * Returns a function that reports whether SIGHUP should stop the node. SIGHUP stops only a node that was started on a
+ * terminal; elsewhere the signal usually means something else, such as log rotation. `nohup` depends on this rule too,
+ * because Node.js discards the "ignore SIGHUP" setting that it inherits from `nohup`.
  */
 function hangupHeeder(log: Logger): () => boolean {
   // Check now, because `isatty` returns false once the terminal has been closed.

@@ -42,7 +42,7 @@ export function tuneV8(growsBytes: number): void {
   new PerformanceObserver(letHeapGrow).observe({ entryTypes: ['gc'] });
 }
 
-/** Returns by how many percent a heap of this size may grow before all of it is collected. */
+/** Returns the percentage by which a heap of `usedBytes` may grow before the next full garbage collection. */
 export function growingPercent(usedBytes: number, growsBytes: number): number {
   return Math.round(Math.min(PERCENT_MAX, Math.max(PERCENT_MIN, (100 * growsBytes) / usedBytes)));
 }

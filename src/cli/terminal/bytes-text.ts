@@ -10,7 +10,7 @@ export function textOf(bytes: Uint8Array): string | null {
   }
 }
 
-/** Returns text as a string, and anything else as `{ "b64": … }`, as in the HTTP interface. */
+/** Converts bytes to a JSON value, as the HTTP API does: a string if they are valid UTF-8, otherwise `{ "b64": … }`. */
 export function jsonOf(bytes: Uint8Array): string | { readonly b64: string } {
   return textOf(bytes) ?? { b64: Buffer.from(bytes).toString('base64') };
 }
@@ -41,7 +41,10 @@ export function styledLine(text: string): string {
     .join('');
 }
 
-/** Returns JSON on one line that is also safe on a terminal. `JSON.stringify` escapes only characters below U+0020. */
+/**
+ * Returns single-line JSON that is safe to print on a terminal. It also escapes the control and formatting characters
+ * above U+001F, which `JSON.stringify` leaves as they are.
+ */
 export function jsonText(value: unknown): string {
   return JSON.stringify(value).replace(UNSEEN, (character) =>
     character

@@ -1,6 +1,6 @@
-/** Filters and removes the sessions, leases or fences of one caller, of which there may be thousands. */
+/** Helpers to select and remove all sessions, leases or fences of one client (`caller`). A client may own thousands. */
 
-/** Returns the rows of the caller, or all rows if none is given. */
+/** Yields the rows that belong to the client `caller`, or all rows if `caller` is undefined. */
 export async function* ofCaller<Row extends { readonly caller: string }>(
   rows: AsyncIterable<Row>,
   caller: string | undefined,

@@ -1,6 +1,7 @@
 /**
- * Avoids a crash at exit after the terminal was closed. Node.js resets the terminal at exit and aborts if that fails,
- * so a node that stopped normally would seem to have crashed. Node.js skips closed descriptors, so this closes them.
+ * Avoids a crash at exit after the user has closed the terminal. At exit, Node.js restores the terminal's settings, and
+ * aborts if the terminal is gone. Node.js skips that step for closed file descriptors, so this file closes the
+ * terminal's descriptors first.
  */
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';

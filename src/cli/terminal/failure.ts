@@ -5,8 +5,8 @@ import { jsonText, linesOf } from './bytes-text.ts';
 import type { OutputStream } from './io.ts';
 
 /**
- * Formats an error as `error[CODE]: …` with a hint, or as one line of JSON. `endpoints` is the value of `--endpoints`,
- * which is repeated in a suggested command so that it reaches the same cluster.
+ * Formats an error as `error[CODE]: …` with a hint, or as one line of JSON. `endpoints` is the value of `--endpoints`.
+ * If the hint suggests a command, that command gets the same endpoints.
  */
 export function describeFailure(
   error: QuorateError,

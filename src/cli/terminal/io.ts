@@ -1,4 +1,6 @@
-/** The parts of the process that a command may use. Tests pass their own. */
+/**
+ * The interface through which a command accesses its process, such as the standard streams. Tests substitute a fake.
+ */
 import type { Readable, Writable } from 'node:stream';
 
 export interface Io {

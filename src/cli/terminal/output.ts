@@ -26,7 +26,10 @@ export interface OutputOptions {
 
 /** How many rows are read before the first one is printed, to find the widths of the columns. */
 const ROWS_AHEAD = 200;
-/** Buffered rows are also printed as soon as they have this many characters in total. */
+/**
+ * Maximum number of characters that are buffered to find the column widths. At this limit, printing starts even if
+ * fewer than `ROWS_AHEAD` rows were read.
+ */
 const AHEAD_CHARACTERS = 1024 * 1024;
 
 export class Output {

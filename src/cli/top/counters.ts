@@ -45,7 +45,10 @@ export function countersIn(metrics: string, atMs: number): Counters {
   };
 }
 
-/** Computes rates from two readings. Request counts that have decreased mean a restart, and are counted from 0. */
+/**
+ * Computes rates from two readings of a node's counters. If a request count has decreased, the node has restarted, and
+ * the earlier count is taken to be 0.
+ */
 export function ratesBetween(before: Counters, now: Counters): Rates {
   const seconds = (now.atMs - before.atMs) / 1_000;
   const reads = grown(before.reads, now.reads);

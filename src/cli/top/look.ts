@@ -131,7 +131,7 @@ function nodeFigures(
 
 /**
  * Merges the leader changes that all nodes report, because a node that has just started knows only the latest change.
- * If nodes report different times without a leader for the same change, the longest time is used.
+ * If the nodes disagree on how long a change left the cluster leaderless, the longest duration is used.
  */
 function changesIn(nodes: readonly NodeReport[]): readonly LeaderChange[] {
   const byTerm = new Map<number, LeaderChange>();

@@ -17,7 +17,7 @@ export interface TopOptions {
   readonly reach: Reach;
   /** The timeout for each node. A node that does not answer delays the whole reading by this much. */
   readonly timeoutMs: number;
-  /** The longer timeout with which the first reading is retried if no node has answered. */
+  /** If no node answers the first poll within `timeoutMs`, the poll is retried with this longer timeout. */
   readonly patienceMs: number;
   readonly everyMs: number;
   readonly looksMax: number;
@@ -25,7 +25,7 @@ export interface TopOptions {
 
 /**
  * How `top` outputs its readings of the cluster. If `atOnce` is true, the first reading is shown although it has no
- * rates yet. It is false for scripts, which would mistake missing rates for 0.
+ * rates yet. Output for scripts sets `atOnce` to false, because a script could mistake missing rates for 0.
  */
 interface Show {
   readonly atOnce: boolean;

@@ -19,8 +19,8 @@ export async function transferLeadership(
 ): Promise<void> {
   const previous = leaderOf(report);
   const target = report.nodes.find(({ id }) => id === to)?.status ?? null;
-  // Refuse a target that is not serving clients. The leader would not refuse it, because such a node may still vote and
-  // acknowledge entries.
+  // Refuse to transfer leadership to a node that is not serving clients. The leader does not catch this case, because
+  // such a node may still vote and acknowledge entries.
   if (target !== null && target.phase !== 'serving')
     throw new QuorateError('TRANSFER_REFUSED', `${to} is ${target.phase}: ${target.waitingFor}`);
   const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`;

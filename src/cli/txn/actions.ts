@@ -36,7 +36,8 @@ export async function compact(db: Db, out: Output, revision: number | undefined)
 
 async function compactAll(db: Db): Promise<CompactResult> {
   const { revision } = await db.txn({ do: [] });
-  // Compact to the current revision plus one, so that the value that the latest write replaced is discarded too.
+  // Compact to the current revision plus one. Compacting only to the current revision would keep the old value that the
+  // latest write replaced.
   const floor = revision + 1;
   return await db.compact(floor).catch((error: unknown) => {
     // COMPACTED means that the history was already discarded up to this revision, which counts as success.
@@ -75,8 +76,8 @@ function txnOf(written: Uint8Array): Txn {
 }
 
 /**
- * A `JSON.parse` reviver for values that JSON has no type for: bytes, 64-bit integers, and fencing tokens, which are
- * given as the key of a lock holder.
+ * A `JSON.parse` reviver for the types that JSON lacks: bytes, 64-bit integers and fencing tokens. In the input, a
+ * fencing token is written as the key of the lock's holder.
  */
 function revived(name: string, value: unknown): unknown {
   if (name === 'fence' && typeof value === 'string') return fenceOf(value);
