@@ -66,8 +66,9 @@ export class EtcdAdapter {
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setNoDelay(true);
-    // The time for reading the socket is charged to the client identity of its calls, or to none if a proxy sends the
-    // calls of several. Until the headers of the first call are parsed, only the IP address is known.
+    // Event-loop time is shared fairly between clients, so the time spent reading this socket is charged to a client.
+    // Before the first call, that client is identified by its IP address, and afterwards by the call's credentials. If
+    // calls of different clients arrive, as through a proxy, the time is charged to `SEVERAL`.
     const address: Caller = `address:${socket.remoteAddress}`;
     let caller: Caller | null = null;
     const admitAndNote: Admit = (headers) => {
@@ -105,8 +106,8 @@ export class EtcdAdapter {
     if ('code' in sender) return refuse(stream, sender);
     const call = this.#call(stream, socket, sender, headers);
     const method = BY_GRPC_PATH.get(headers[':path'] ?? '');
-    // Abort the call if its credentials expire or are revoked. Any call can last that long: it may wait for a lock, or
-    // the client may send its request slowly.
+    // Abort the call if its credentials expire or are revoked while it runs. This applies to all calls, not only
+    // streams, because a call may wait for a lock, or the client may send its request slowly.
     const ended = sender.follow?.(() => revoke(stream));
     if (ended !== undefined) stream.on('close', ended);
     void serveGrpc(stream, method, call, this.#requestBytesMax);

@@ -35,7 +35,7 @@ export async function status(
   };
 }
 
-/** Lists the alarms. Clients cannot raise or clear an alarm: in Quorate it lasts exactly as long as its cause. */
+/** Lists the alarms. Clients cannot raise or clear alarms, because Quorate does both automatically. */
 export async function alarm(
   { action, alarm: kind }: MessageOf<typeof schema.AlarmRequest>,
   call: Call,

@@ -40,7 +40,7 @@ export class OpenWatch {
   readonly id: number;
   readonly #request: WatchCreateRequest;
   readonly #stream: WatchStream;
-  /** The id of this watch on the connection to the node. The etcd client uses a different id, `id`. */
+  /** The id of this watch on the connection to the node. It is separate from `id`, which the etcd client sees. */
   #number = 0;
   #created: (() => void) | null = null;
   #revision = 0;
@@ -150,8 +150,8 @@ export class OpenWatch {
   }
 
   /**
-   * Buffers events until the rest of their revision arrives. Their bytes are returned as flow-control credit at once,
-   * because otherwise the node might never send the rest.
+   * Buffers some of a revision's events until the remaining events arrive. The buffered bytes count as consumed for
+   * flow control right away. Otherwise the flow-control window could fill up, and the node would never send the rest.
    */
   #keepPart(events: readonly WatchEvent[], bytes: number): void {
     for (const event of events) this.#parts.push(eventOf(event));

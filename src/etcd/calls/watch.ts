@@ -141,8 +141,9 @@ class Watches implements WatchStream {
   }
 
   /**
-   * Sends a progress response, which promises that every watch in the stream has received all events up to its
-   * revision. Retries until that revision is at least as high as all events and progress responses sent before.
+   * Sends a progress response, which promises that every watch in the stream has received all events up to the
+   * response's revision. That revision must not be lower than the revision of any event or progress response sent
+   * before, so this method queries the watches again until it is high enough.
    */
   async #tellProgress(): Promise<void> {
     while (!this.call.signal.aborted) {

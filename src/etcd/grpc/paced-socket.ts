@@ -74,8 +74,8 @@ export class PacedSocket extends Duplex {
       if (end + FRAME_HEADER_BYTES > received.length) break;
       const payloadBytes = received.readUIntBE(end, 3);
       const payloadAt = end + FRAME_HEADER_BYTES;
-      // Fix the `:authority` header in the first HEADERS frame. An oversized frame is not buffered for this, because
-      // the HTTP/2 server closes the connection as soon as it sees the frame's length.
+      // Wait for the first HEADERS frame to arrive completely, and then fix its `:authority` header. Skip this for an
+      // oversized frame, because the HTTP/2 server closes the connection as soon as it sees the frame's length.
       if (!this.#hasSeenCall && received[end + 3] === HEADERS_FRAME && payloadBytes <= FRAME_BYTES_MAX) {
         if (payloadAt + payloadBytes > received.length) break;
         hideSlashes(received.subarray(payloadAt, payloadAt + payloadBytes));

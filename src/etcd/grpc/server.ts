@@ -9,7 +9,10 @@ import { messageIn, messagesIn, PREFIX_BYTES, withPrefix } from './framing.ts';
 
 const HEADERS = { ':status': 200, 'content-type': 'application/grpc' } as const;
 
-/** `endStream` is the default. Without it Node.js adds the property to its copy of the options, which is slow. */
+/**
+ * Options for `stream.respond`. `endStream: false` is the default, but is set explicitly for speed: if it is missing,
+ * Node.js adds the property to its copy of the options, which is slow.
+ */
 const WITH_TRAILERS = { waitForTrailers: true, endStream: false } as const;
 
 const EMPTY_PREFIX = new Uint8Array(PREFIX_BYTES);

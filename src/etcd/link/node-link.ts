@@ -33,8 +33,8 @@ interface Open {
 
 const ID_MAX = 2 ** 32 - 1;
 /**
- * Queued requests are sent immediately once they exceed this size. The node rejects a frame that is more than 512 KiB
- * larger than the maximum request size.
+ * Queued requests are batched into one frame, which is sent as soon as they exceed this size. The limit keeps frames
+ * below the node's maximum frame size, which is the maximum request size plus 512 KiB.
  */
 const SHARED_FRAME_BYTES = 256 * 1024;
 
@@ -176,7 +176,7 @@ export class NodeLink {
       return id;
     }
     this.#open.set(id, open);
-    // `id` comes first, because V8 11 is slow at adding a property to a copied object.
+    // Put `id` before the spread, because V8 11 is slow at adding a property after it has copied an object.
     this.#send({ id, ...request });
     return id;
   }

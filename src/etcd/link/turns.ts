@@ -27,7 +27,7 @@ export interface TurnHost {
  */
 const TURN_MS = { alone: 8, shared: 1 };
 
-/** Stands for work that is done for several clients at once. Such work is never paused. */
+/** A placeholder client identity for work that is done on behalf of several clients. Such work is never paused. */
 export const SEVERAL: Caller = 'node';
 
 export class Turns {
@@ -54,7 +54,7 @@ export class Turns {
     });
   }
 
-  /** Returns true if the client is not paused, and all work that waits is paused. */
+  /** Whether `caller` may run without queueing: it must not be paused, and no unpaused client may be waiting. */
   #isNext(caller: Caller): boolean {
     const { pauses } = this.#host;
     for (const other of this.#waiting.keys()) if (!pauses.isPaused(other)) return false;
@@ -66,7 +66,10 @@ export class Turns {
     return usedMs < (this.#host.isShared() ? TURN_MS.shared : TURN_MS.alone);
   }
 
-  /** Starts this event-loop turn's budget unless it is running, and returns the milliseconds that are used of it. */
+  /**
+   * Returns the milliseconds since the adapter began its work in this event-loop turn. The first call in each
+   * event-loop turn starts the clock.
+   */
   readonly #begin = (): number => {
     const now = this.#host.now();
     if (this.#beganAt === null) {

@@ -53,7 +53,7 @@ export function newWriter(): Writer {
   return protobuf.Writer.create();
 }
 
-/** Thrown if a message is not valid Protocol Buffers, or not valid in their JSON mapping. */
+/** Thrown if a message cannot be decoded, either from binary Protocol Buffers or from JSON. */
 export class MalformedMessage extends Error {}
 
 /** Thrown if a message has more fields than `FIELDS_MAX` or more nesting levels than `DEPTH_MAX`. */

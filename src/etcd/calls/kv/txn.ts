@@ -41,8 +41,8 @@ export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft
   try {
     return { ...(await answer(call)), header: headerOf(call, { revision: reply.revision, term }) };
   } catch (error) {
-    // If the writes were committed and only reading the ranges failed, report a timeout. Clients do not retry a write
-    // after that error.
+    // If the transaction's writes were committed and only reading its ranges failed, report a timeout. Clients do not
+    // retry after a timeout, so the writes are not applied twice.
     throw history.hasChanges ? etcdError('timeoutByLeader') : error;
   }
 }
@@ -75,8 +75,9 @@ async function run(
 }
 
 /**
- * Converts an etcd transaction to a Quorate transaction. `read` collects the ranges that are read, so that a later
- * write into one of them can be made to return the records that it replaces.
+ * Converts an etcd transaction to a Quorate transaction. `read` collects the key ranges that the transaction reads. A
+ * later write into such a range gets `returnPrevious`, so that the adapter can reconstruct the records as they were
+ * before that write.
  */
 function operationOf({ compare, success, failure }: schema.TxnRequest, read: KeyRange[]): TxnOperation {
   const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => stepOf(op, read));
