@@ -28,8 +28,8 @@ const charts = new Charts(partAs('charts', HTMLElement), show);
 const asked = new Set<string | null>();
 
 /**
- * Polls one node. For the node that served the page, `address` is always null, and `id` is null until its first
- * response.
+ * Polls one node. The node that served the page is a special case: its `address` is always null, and its `id` is null
+ * until it has responded once.
  */
 async function ask(id: string | null, address: string | null): Promise<void> {
   const answer = await nodes.read(address, 'v1/status');

@@ -24,8 +24,8 @@ export interface Member extends Pick<MemberReport, 'role'> {
   /** The ids of the nodes that report a connection to this member. Only nodes that respond to the page are included. */
   readonly linkedBy: readonly string[];
   /**
-   * The member's lag: the number of committed entries that it has not applied. To hide short spikes, this is the
-   * smaller value of its last two reports, and entries committed within the last `ON_THE_WAY_MS` are not counted.
+   * The member's lag: the number of committed entries that it has not applied. To hide short spikes, the page uses the
+   * smaller lag of the member's last two reports, and ignores entries committed within the last `ON_THE_WAY_MS`.
    */
   readonly behind: number;
 }
@@ -61,8 +61,8 @@ export class Cluster {
   }
 
   /**
-   * Why the page could not get its first status from the node that served it. Null before any request has failed, and
-   * once a status has arrived.
+   * The reason why the page has not received any status yet from the node that served the page. It is non-null only
+   * between the first failed request and the first successful one.
    */
   get silence(): Silence | null {
     return this.#silence;

@@ -2,7 +2,7 @@
 import { fieldsOf, listOf, numberOf, textOf, type Fields } from './json.ts';
 
 export interface PastReport {
-  /** The earliest and the latest possible start time of the node. The gap is the round-trip time of the request. */
+  /** Lower and upper bound of the node's start time. The bounds differ by the round-trip time of the request. */
   readonly startedWithin: readonly [number, number];
   /** The node's uptime when it answered. The next request passes it as `sinceMs` to get only newer events. */
   readonly uptimeMs: number;

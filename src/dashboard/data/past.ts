@@ -49,7 +49,8 @@ export class Past {
   }
 
   /**
-   * The earliest start time of any node that has responded, and so the start of the known history; initially Infinity.
+   * The time at which the known history begins: the earliest start time of any node. It is Infinity until a node has
+   * responded.
    */
   get knownSince(): number {
     return this.#knownSince;

@@ -25,8 +25,8 @@ export function keysPath(prefix: string): string {
 }
 
 /**
- * Returns the URL path that reads one key. The request is a prefix scan with a limit of 1, so that the key goes into
- * the query string. In the path, browsers would normalize a key such as `a/../b`.
+ * Returns the URL path that reads one key. It uses a prefix scan with a limit of 1, which puts the key into the query
+ * string. If the key were part of the path, the browser would rewrite a key such as `a/../b` to `b`.
  */
 export function valuePath(escaped: string): string {
   return `v1/kv/?level=local&limit=1&prefix=${escaped}`;
@@ -92,7 +92,7 @@ export function valueView(json: unknown, node: string, escaped: string): readonl
   const { name, modRevision, version } = readKey(record);
   const { text, isText } = readBytes(fieldsOf(record)['value']);
   const shown = text.slice(0, VALUE_CHARACTERS_SHOWN);
-  // Bytes that are no text are shown as two digits each, with spaces between them.
+  // Compute the value's size in bytes. For a binary value, `text` has two hex digits per byte, separated by spaces.
   const size = isText ? new TextEncoder().encode(text).length : (text.length + 1) / 3;
   const cut = shown.length < text.length ? `, of which the beginning (${bytes(size)} in all)` : '';
   const facts = `As ${node} has it: revision ${count(modRevision)}, version ${count(version)}${isText ? '' : ', bytes'}${cut}`;
