@@ -101,7 +101,8 @@ function certificates(tls: string | TlsOptions): ClientOptions {
 const CONNECT_MS = 2_000;
 
 function endUnlessConnected(socket: TcpSocket): void {
-  // After the timeout, wait one more event-loop turn: this process may have been too busy to notice the connection.
+  // After the timeout, wait one more event-loop turn before destroying the socket. The connection may have been
+  // established while this process was too busy to notice.
   const look = (): void =>
     void setImmediate(() => {
       if (socket.connecting) socket.destroy(new Error(`no connection within ${CONNECT_MS} ms`));

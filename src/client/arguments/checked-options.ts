@@ -85,14 +85,20 @@ export function checkNames(kind: keyof typeof NAMES, options: object): void {
   }
 }
 
-/** Throws unless `options` is an object. The error message lists the option names of `kind`, unless `kind` is null. */
+/**
+ * Throws unless `options` is an object. If `kind` is given, the error message lists the valid option names for that
+ * kind of call.
+ */
 function checkIsObject(options: unknown, kind: keyof typeof NAMES | null): void {
   if (typeof options === 'object' && options !== null) return;
   const like = kind === null ? 'such as { timeoutMs: 1000 }' : `with any of ${[...NAMES[kind]].join(', ')}`;
   throw invalid(`options are an object ${like}, not ${shown(options)}`);
 }
 
-/** Throws unless `given` is an object whose field names are all in `fields`. `what` names it in the error message. */
+/**
+ * Throws unless `given` is an object whose field names are all in `fields`. `what` is the name of the object in the
+ * error message.
+ */
 export function checkFields(what: string, given: object, fields: readonly string[]): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw invalid(`${what} is an object, not ${shown(given)}`);

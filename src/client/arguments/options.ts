@@ -93,8 +93,8 @@ export interface GrantOptions extends CallOptions {
 }
 
 /**
- * Identifies a lock or an election, either by its name or by `line`. `line` is the common prefix of the keys that the
- * holder and the waiting programs have created, such as `~lock/jobs/nightly#`.
+ * Identifies a lock or an election, either by its name or by its key prefix (`line`). The holder and each waiting
+ * program have one key under that prefix. An example of a prefix is `~lock/jobs/nightly#`.
  */
 export type Line = { readonly lock: string } | { readonly election: string } | { readonly line: Key };
 

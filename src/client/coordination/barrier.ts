@@ -92,9 +92,9 @@ export class Barrier {
         await patience.change({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
         continue;
       }
-      // All parties have arrived. Open the barrier by deleting their tickets (one key per party) in one transaction,
-      // provided that the tickets still exist. Only the oldest tickets are checked, because a transaction allows a
-      // limited number of comparisons.
+      // All parties have arrived. Open the barrier with a transaction that deletes the key (ticket) of each party,
+      // provided that these keys still exist. A transaction allows a limited number of comparisons, so it checks only
+      // the oldest `TXN_OPERATIONS_MAX` keys.
       const here = tickets.slice(0, TXN_OPERATIONS_MAX);
       const when = here.map((key) => ({ key, operator: '>', version: 0 }) as const);
       const pass = { when, do: [{ delete: { start: this.#line, end: `${last}\0` } }] } as const;
@@ -110,7 +110,8 @@ export class Barrier {
     const limits = patience.lastLook();
     let through = false;
     const look = async (): Promise<void> => {
-      // Revoke the lease first. That deletes this program's key, so the barrier cannot open for it after the check.
+      // Revoke the lease before checking whether the barrier opened. Revoking deletes this program's key, so the
+      // barrier cannot open for this program after the check.
       await lease.end();
       through = await this.#wentWithOthers(mine, taken, limits);
     };
@@ -122,8 +123,9 @@ export class Barrier {
   }
 
   /**
-   * Whether `ticket`, this program's key at the barrier, was deleted in the same revision as the keys of other parties.
-   * If so, the barrier opened, because an expired or revoked lease deletes only one of these keys.
+   * Whether the barrier opened for this program, whose key at the barrier is `ticket`. Opening the barrier deletes the
+   * keys of all parties in one revision, whereas an expired or revoked lease deletes only one key. So this method
+   * checks whether `ticket` was deleted together with other keys.
    */
   async #wentWithOthers(ticket: string, taken: number, limits: CallLimits): Promise<boolean> {
     const { store, calls } = this.#tools;
@@ -141,7 +143,8 @@ export class Barrier {
     try {
       await calls.awaited(find(), limits);
     } finally {
-      // `await using` is avoided here, because compilers emit helper code for it that is as large as this file.
+      // Close the watch explicitly instead of with `await using`, for which compilers emit helper code as large as this
+      // file.
       deletions.close();
     }
     return together >= Math.min(2, this.#parties);

@@ -56,7 +56,8 @@ export class Guards {
       const seen = await this.#store.read(ticket.key).catch(() => null);
       if (isOver) return;
       if (seen === null) later();
-      // The key may exist but belong to another holder: the next worker of a queue item creates the same key again.
+      // Compare the creation revision, because another holder may have re-created the key. For example, every worker
+      // that claims the same queue item uses the same key.
       else if (seen.entry?.createRevision !== ticket.revision) gone();
       else watch(seen.revision + 1);
     };

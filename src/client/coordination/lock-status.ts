@@ -32,7 +32,8 @@ export async function lockStatus(
   const limits = calls.deadline(options);
   const line: Contender[] = [];
   for await (const ticket of store.scan({ prefix: lineText('lock', name) }, limits())) {
-    // `limits` throws once the call's deadline has passed. The scan's own timeout covers only one page at a time.
+    // Check the deadline of the whole call: `limits()` throws once it has passed. The scan does not do this, because
+    // its timeout applies to each page separately.
     limits();
     line.push(loggable({ who: ticket.text(), token: ticket.createRevision, lease: ticket.lease }));
   }

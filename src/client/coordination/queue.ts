@@ -7,8 +7,8 @@ import { attempted, type Held, Hold, type HoldOptions, type Tools } from './hold
 import { lineText, ticketText, turn } from './line.ts';
 
 /**
- * Number of items that a worker reads first when it looks for an unclaimed item. Most queues have fewer workers than
- * this, so the first read usually suffices.
+ * Number of items that a worker fetches in its first read when it looks for an unclaimed item. Each worker claims one
+ * item and most queues have fewer workers than this, so the first read usually finds an unclaimed item.
  */
 const FIRST_LOOK = 32;
 
@@ -83,8 +83,9 @@ export class Queue {
           continue;
         }
         const taken = `${this.#taken}${item.slice(this.#items.length)}`;
-        // Only the worker at the head of the wait queue claims an item. A paused worker can lose that position only by
-        // losing its lease, and this put then fails because it uses the lease.
+        // The put need not check for an existing claim, because only the first worker in the wait queue claims items. A
+        // paused worker loses that position only when it loses its lease. The put then fails, because it uses that
+        // lease.
         const claim = { put: taken, value: who, lease } as const;
         const isThere = { key: item, operator: '>', version: 0 } as const;
         const take = { when: [isThere], do: [claim, leave, { get: item }] } as const;

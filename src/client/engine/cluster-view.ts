@@ -35,7 +35,8 @@ export class ClusterView {
    */
   learn({ term, membersIndex, members }: Topology): boolean {
     this.#term = Math.max(this.#term, term);
-    // A report with an older index is still accepted if it lists the same member ids: it may have newer addresses.
+    // Ignore a membership with an older log index only if its member ids differ. A report with the same ids may contain
+    // newer addresses.
     if (membersIndex < this.#membersIndex && idsOf(members) !== idsOf(this.#members)) return false;
     this.#membersIndex = Math.max(this.#membersIndex, membersIndex);
     this.#members = members;
@@ -69,8 +70,8 @@ export function leaderAmong(links: Iterable<Link>): string | null {
 }
 
 /**
- * Returns a map from each member's client address to its id. A node that has just started may report a member without
- * an address. That member keeps the addresses under which `endpoints` already knows it.
+ * Returns a map from each member's client address to the member's id. A node that has just started may report a member
+ * without an address. For such a member, the map uses the addresses already recorded in `endpoints`.
  */
 export function whereMembersAre(
   { members }: Topology,

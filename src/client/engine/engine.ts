@@ -58,8 +58,9 @@ export class Engine {
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;
   /**
-   * The end of the grace period that follows a late timer. Until this time, no request in flight times out or moves to
-   * another node, because its answer may be waiting unread in a socket.
+   * The end of the grace period that starts when the engine's timer fires late. The process was busy or paused, so
+   * answers may be waiting unread in the sockets. Until this time, no request in flight times out or moves to another
+   * node.
    */
   #listensUntil: Millis = 0;
 
@@ -253,13 +254,14 @@ export class Engine {
   }
 
   /**
-   * Extends the timeouts if this process was paused, which shows as a late timer. The nodes may have answered during
-   * the pause, and their messages have not been read yet.
+   * Extends the timeouts if the timer fired so late that this process must have been paused. The nodes may have
+   * answered during the pause, and their messages have not been read yet.
    */
   #forgiveOwnPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
-    // The timer fired late, so start a grace period for reading the sockets. Never start two in a row, or nothing would
-    // ever time out in a process whose timers are always late.
+    // If the timer fired late, suspend request timeouts for a short grace period, so that the sockets can be read
+    // first. Never start two grace periods in a row, or nothing would time out in a process whose timers are always
+    // late.
     if (pausedMs > LISTEN_MS && this.#wakeAt !== this.#listensUntil) this.#listensUntil = now + LISTEN_MS;
     if (pausedMs < OWN_PAUSE_MS) return;
     this.#connections.forgive(pausedMs);

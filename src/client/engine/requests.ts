@@ -136,8 +136,8 @@ export class Requests {
     if (request === undefined) return;
     const error = untraced(() => fromFailedMessage(failed));
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
-    // A TIMEOUT from the node normally means that the caller's deadline has almost passed, so there is no time to
-    // retry. The exception is a caller whose timeout exceeds the node's maximum.
+    // Do not retry after a TIMEOUT from the node if the caller's deadline has almost passed. That is the usual case,
+    // unless the caller's timeout is longer than the maximum that the node allows.
     const isOver = error.code === 'TIMEOUT' && request.deadline - now < MOVE_MIN_MS;
     const mayGoOn = this.#retry && safe && error.retryable && !isOver;
     if (!mayGoOn) return this.#fail(request, failures.lastWord(request, error));
@@ -148,7 +148,8 @@ export class Requests {
     // outstanding numbers, so keeping this one could block later writes, including deletions that free space.
     if (!request.outcomeUnknown) renumber(request);
     request.bestError = failures.betterError(request.bestError, error);
-    // Retry on another node, unless an overloaded leader refused a write: other nodes would only forward it there.
+    // Prefer another node for the retry. The exception is a write that the leader refused with OVERLOADED, because
+    // another node would only forward the write to the leader.
     request.avoid = isWrite(request) && error.code === 'OVERLOADED' && link.isLeader ? null : link;
     const atLeastMs = error.details.retryAfterMs ?? 0;
     const leaves = error.code === 'SHUTTING_DOWN' && request.attempts === 1;

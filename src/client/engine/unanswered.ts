@@ -27,8 +27,9 @@ function leaveOutdated(link: Link, open: OpenRequests, now: Millis): void {
 }
 
 /**
- * Schedules the requests at a silent node to be resent elsewhere, but only those on their first attempt. If a second
- * node seems silent too, the client's own network is probably busy with a large answer, and resending would not help.
+ * Schedules the requests in flight at an unresponsive node to be resent to another node. Requests that were already
+ * resent stay. If their second node does not answer either, a large answer is probably saturating the client's own
+ * network, and resending would not help.
  */
 function leaveSilent(link: Link, open: OpenRequests): void {
   for (const request of open.allInFlight(link)) {

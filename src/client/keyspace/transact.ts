@@ -177,8 +177,8 @@ export class Transaction<In = Value, Out = Uint8Array> {
       try {
         return (await first).entries;
       } catch (error) {
-        // The first read failed, so the next read determines the snapshot revision. It may succeed if it has fewer
-        // keys.
+        // The first read failed, so let the next read determine the snapshot revision. The next read may succeed, for
+        // example because it asks for fewer keys.
         this.#snapshot = null;
         throw error;
       }

@@ -100,7 +100,10 @@ export class Lease implements AsyncDisposable {
     this.#holder.ended(this);
   }
 
-  /** Schedules the next renewal. The interval counts from when the last request was sent, as its answer may be slow. */
+  /**
+   * Schedules the next renewal. The interval starts at `askedAt`, when the previous grant or renewal request was sent,
+   * so that a slow answer does not postpone the renewal.
+   */
   #renewAgain(askedAt: number): void {
     this.#renewIn(askedAt + this.ttlMs / RENEWALS_PER_TTL - this.#holder.now());
   }

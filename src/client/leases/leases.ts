@@ -119,7 +119,8 @@ export class Leases {
    * their keys are deleted at once if the cluster is reachable.
    */
   async endAll(): Promise<void> {
-    // Defer the work to a microtask, so that `#ended` is set first: a `lost` listener may ask for a new lease.
+    // Run `#endAll` in a microtask, so that `#ended` is set first. `#endAll` aborts the leases' `lost` signals, and a
+    // listener may react by asking for a new lease, which must be refused.
     this.#ended ??= Promise.resolve().then(() => this.#endAll());
     await this.#ended;
   }

@@ -226,7 +226,8 @@ export class Driver {
     for (const settlement of settled) settle(settlement);
     if (news.length === 0) return;
     // If calls were just answered, defer the watch notifications to the end of the event-loop turn, so that the
-    // callers' follow-up requests are sent first. Notifying a hundred watchers would delay them by a millisecond.
+    // callers' follow-up requests are sent first. Notifying a hundred watchers would delay those requests by a
+    // millisecond.
     const callersGoOn = settled.length > 0 || this.#news.length > 0;
     for (const each of news) this.#news.push(each);
     if (callersGoOn) this.#planFlush();

@@ -112,7 +112,7 @@ export function watchOptions(options: WatchOptions): CheckedWatchOptions {
     from: from === undefined ? 'now' : from === 'snapshot' ? from : wholeNumber('from', from, 1),
     filter,
     previous: flag('previous', options.previous, false),
-    // Cap the interval, because a node closes the connection if it receives a larger one.
+    // Cap the progress interval, because a node closes the connection if the interval exceeds `TIMEOUT_MS_MAX`.
     progressMs: Math.min(progressMs, TIMEOUT_MS_MAX),
     tellsProgress: progress !== false,
   };

@@ -184,7 +184,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
           if (this.#over.signal.aborted) return;
           yield this.#snapshotBatch(page);
         }
-        // Open the watch without a timeout: `timeoutMs` limits only the start, which ended with the snapshot.
+        // Open the watch without a timeout. `timeoutMs` applies only to starting the watch, and delivering the snapshot
+        // has already started it.
         this.#open(plan, from, Infinity);
       }
       for (;;) {

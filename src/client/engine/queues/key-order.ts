@@ -21,32 +21,37 @@ interface Line {
   readonly blockers: Set<Request>;
   /** Later writes to the key that were never sent. They stay here until `blockers` is empty. */
   readonly waiting: Lane;
-  /** The latest time for which a retry of any write in `blockers` was scheduled. */
+  /** The time of the latest retry that was scheduled for the writes in `blockers`. */
   goesAt: Millis;
 }
 
 export class KeyOrder {
   /**
-   * Identifies the connection that currently carries writes, by its node's latest report about the leader; null if
-   * there is no such connection. The object is compared by identity, so a new report counts as a change of connection.
+   * Used to detect a change of the connection that carries writes. Holds the latest leader report that arrived on that
+   * connection; null if no connection carries writes. Reports are compared by object identity, so a new report on the
+   * same connection also counts as a change.
    */
   #way: LeaderView | null = null;
   /** The keys whose new writes must wait for earlier writes. `letGo` removes a key once the wait is over. */
   readonly #lines = new Map<string, Line>();
-  /** Keys whose earlier writes no longer block, so that `letGo` can release the writes that waited. */
+  /**
+   * Keys whose later writes no longer have to wait for earlier writes. The next call of `letGo` releases the waiting
+   * writes.
+   */
   #free: string[] = [];
 
   /**
-   * Records which connection carries writes from now on. If the connection has changed, returns all writes in flight.
-   * Those that belong to a session then block later writes to their keys.
+   * Records which connection carries writes from now on. If the connection has changed, each write in flight that
+   * belongs to a session starts to block later writes to its key. Returns all writes in flight if the connection has
+   * changed, and an empty list otherwise.
    */
   follow({ way: link }: Routes, open: OpenRequests): readonly Request[] {
     const way = link?.view ?? null;
     if (way === this.#way) return [];
     this.#way = way;
     const before = open.all(({ work, place }) => work.kind === 'write' && place.at === 'inFlight');
-    // Only writes in a session block later writes to their key. A write without a session cannot be moved away from a
-    // silent node, so it could block them until their deadlines.
+    // Only writes in a session (`slot` is set) block later writes to their key. A write without a session cannot be
+    // resent if its node stops answering, so it could block the later writes until they time out.
     for (const request of before) if (request.slot !== null) this.block(request);
     return before;
   }
@@ -59,7 +64,8 @@ export class KeyOrder {
   }
 
   block(request: Request): void {
-    // A write refused with NO_SPACE does not block later writes to its key: one may be a deletion that frees space.
+    // A write refused with NO_SPACE must not block later writes to its key, because a later write may be a deletion
+    // that frees space.
     if (request.bestError?.code === 'NO_SPACE') return this.unblock(request);
     const key = keyOf(request);
     if (key === null) return;
@@ -70,8 +76,8 @@ export class KeyOrder {
   }
 
   /**
-   * Returns when to retry a write: at `at`, but not before the retries already scheduled for the same key. If the write
-   * woke up first, it would have to wait for those retries, and no timer would wake it again.
+   * Returns when to retry a write: at the time `at`, but not before the retries already scheduled for the same key. A
+   * write whose timer fired earlier would have to wait for those retries, and would have no timer left to wake it.
    */
   turnOf(request: Request, at: Millis): Millis {
     const line = this.#lines.get(keyOf(request) ?? '');
@@ -118,11 +124,14 @@ export class KeyOrder {
 }
 
 /**
- * Whether the write `by` must wait for the first argument, another write to the same key. Normally `by` waits for every
- * earlier write.
+ * Whether the write `by` must wait for another write to the same key (the first argument). Normally `by` waits for
+ * every earlier write.
  *
- * The exception avoids a deadlock. If `by` has a sequence number, it does not wait for a write that has none, or that
- * has a higher one in the same session. Such a write may be unable to proceed until `by` has completed.
+ * If `by` already has a sequence number, it does not wait for two kinds of earlier writes. They may be unable to
+ * proceed until `by` has completed, so waiting could deadlock:
+ *
+ * - a write that has no sequence number
+ * - a write that has a higher sequence number in the same session
  */
 function isAwaited({ id, slot }: Request, by: Request): boolean {
   if (id >= by.id || by.slot === null) return id < by.id;

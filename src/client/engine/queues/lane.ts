@@ -65,7 +65,10 @@ export class Lane {
   }
 }
 
-/** Iterates over two queues, merged by arrival order. Skips the rest of `other` once `mayGo` returns false. */
+/**
+ * Iterates over the queues `one` and `other`, merged by arrival order. Once `mayGo` returns false, only the requests
+ * from `one` are yielded.
+ */
 export function* inTurn(one: Lane, other: Lane, mayGo: () => boolean): Generator<Request> {
   let [first, second] = [one.first, other.first];
   for (;;) {

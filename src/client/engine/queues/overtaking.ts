@@ -5,12 +5,15 @@
  *   put a       refused: OVERLOADED ── 50 ms ──►  fails as not-applied, because a retry would restore `a`
  *   delete a    ────────► applied
  *
- * Normally a later write waits for earlier writes to its key (key-order.ts). This file covers the cases in which it
- * does not wait: it was already in flight, the writes have no session, or it is a deletion while a full disk refuses
- * puts.
+ * Normally a later write waits for earlier writes to its key (key-order.ts). This file covers the cases in which the
+ * later write does not wait:
  *
- * Two increments never conflict. Transactions and range deletions are always retried: most transactions are protected
- * by their conditions, so failing them would be needless.
+ * - The later write was already in flight when the earlier write failed.
+ * - The writes have no session.
+ * - The earlier write was refused with NO_SPACE.
+ *
+ * An increment is still retried after a later increment, because their order does not matter. Transactions and range
+ * deletions are always retried, because most transactions are protected by their own conditions.
  */
 import { isTicket, kindOf } from '../../../wire/operations/acknowledged-operation.ts';
 import { KIND } from '../../../wire/operations/operation-kinds.ts';
@@ -22,8 +25,8 @@ export class Overtaking {
   /** Writes that may need a retry, by key. A later write to the same key can make such a retry unsafe. */
   readonly #byKey = new Map<string, Set<Request>>();
   /**
-   * The writes in flight, by key. It may also contain writes that have just been refused. The index is built only when
-   * a write needs a retry, and is null otherwise, so that it costs nothing in normal operation.
+   * An index of the writes in flight, by key. It may also contain writes that have just been refused. The index is
+   * built only when a write needs a retry. In normal operation it is null and costs nothing.
    */
   #inFlight: Map<string, Set<Request>> | null = null;
   /**
@@ -40,14 +43,17 @@ export class Overtaking {
     if (this.#inFlight !== null && isPlain(request)) insert(this.#inFlight, request);
   }
 
-  /** Records that a node refused the write. Any write that was sent after it may now be applied before its retry. */
+  /**
+   * Records that a node refused the write. Writes that were sent after the refused write may now be applied before its
+   * retry.
+   */
   refused(request: Request): void {
     this.#keep(request, request.sentAs);
   }
 
   /**
-   * Records that the write may be retried although its outcome is unknown. Only writes that are sent from now on can be
-   * applied before it, because the writes already sent on its connection keep their order.
+   * Records that a write with an unknown outcome may be retried. Only writes that are sent from now on can be applied
+   * ahead of this write. Writes that were already sent cannot, because a connection keeps its writes in order.
    */
   markUnknown(request: Request): void {
     this.#keep(request, this.#sends);

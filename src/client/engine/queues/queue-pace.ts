@@ -8,12 +8,18 @@ import type { Millis } from '../rules/timing.ts';
 
 /** The rate assumed until one is measured, in requests per millisecond. It is typical of a cluster on fast machines. */
 const BEST_PER_MS = 8;
-/** The measured rate is mostly noise until it covers this much time and `KNOWN_AFTER_LEFT` dequeued requests. */
+/**
+ * Minimum duration of a measurement of the dequeue rate. The rate is used only after this time and after
+ * `KNOWN_AFTER_LEFT` requests have left the queue, because a smaller sample is mostly noise.
+ */
 const KNOWN_AFTER_MS = 100;
 const KNOWN_AFTER_LEFT = 64;
 /** If no request leaves the queue for this long, the queue counts as stalled rather than overloaded. */
 const STALLED_AFTER_MS = 1_000;
-/** When the measurement covers this much time, its duration and count are halved, so that old samples fade out. */
+/**
+ * The dequeue rate is a request count divided by a duration. When the duration reaches this value, both are halved, so
+ * that old samples fade out.
+ */
 const HALVED_AFTER_MS = 1_000;
 
 export class QueuePace {

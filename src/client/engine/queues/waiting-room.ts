@@ -18,8 +18,8 @@ export class WaitingRoom {
   readonly #aheadLane = new Lane();
   readonly #leaderLane = new Lane();
   /**
-   * Writes that have no session sequence number yet. They have their own queue so that dispatch can skip all of them at
-   * once (thousands under overload) while the session has no free number.
+   * Writes that have no session sequence number yet. Under overload there can be thousands of them. They have their own
+   * queue, so that the sender can skip them all at once while the session has no free sequence number.
    */
   readonly #unnumberedLane = new Lane();
   readonly #anyLane = new Lane();
@@ -32,7 +32,7 @@ export class WaitingRoom {
   #lastHold = 0;
   /** The handles of the `holdWrites` calls that have not been released yet, oldest first. */
   readonly #holds = new Set<number>();
-  /** The writes that `holdWrites` is delaying. Each maps to the newest `holdWrites` handle at the time it arrived. */
+  /** Maps each write that `holdWrites` is delaying to the handle of the last `holdWrites` call before that write. */
   readonly #heldBack = new Map<Request, number>();
   readonly order = new KeyOrder();
   readonly #pace = new QueuePace();

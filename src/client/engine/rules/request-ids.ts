@@ -1,4 +1,7 @@
-/** Requests and watches share connections, so each kind gets half of the 32-bit id space. */
+/**
+ * Half of the 32-bit id space. Requests use the lower half and watches the upper half, because they share connections
+ * and their ids must not collide.
+ */
 const HALF = 2 ** 31;
 export const ID_RANGES = {
   requests: { first: 1, last: HALF - 1 },

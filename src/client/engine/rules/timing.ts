@@ -25,8 +25,8 @@ export const PING_HEARD_MS = 10_000;
 export const DIAL_MS = 10_000;
 
 /**
- * Delay before connecting to a newly discovered member. A short-lived program exits within this time and so never looks
- * up the member's name. If no name server answers, that DNS lookup takes ten seconds and keeps Node.js from exiting.
+ * Delay before connecting to a newly discovered member. The delay lets a short-lived program exit before it starts a
+ * DNS lookup of the member's name. If no name server answers, that lookup keeps Node.js from exiting for ten seconds.
  */
 export const DISCOVERED_MS = 250;
 
@@ -68,9 +68,9 @@ export function patienceMs(leftMs: number): number {
 export const OUTDATED_MS = 100;
 
 /**
- * The lowest upload speed that the client assumes (1 Mbit/s), and its estimate before any measurement. Timeouts are
- * extended by the estimated upload time, because a large upload delays pings and makes the node seem dead. A premature
- * retry would send a second copy over the same slow network, and neither copy would arrive in time.
+ * The lowest upload speed that the client assumes (1 Mbit/s). It is also the estimate until the speed is measured.
+ * Timeouts are extended by the estimated upload time, because a large upload delays pings and makes the node seem dead.
+ * A premature retry would send a second copy over the same slow network, and neither copy would arrive in time.
  */
 export const UPLOAD_BYTES_PER_MS_MIN = 125;
 /** Uploads up to this size are assumed to take no time, and are not used to measure the upload speed. */
@@ -130,8 +130,9 @@ export const WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
 const HICCUP_MS = 750;
 
 /**
- * Returns the longest expected queueing time at which a new request is still accepted. The limit is between a quarter
- * and half of the request's timeout. Within that range, it leaves time for one disk stall (`HICCUP_MS`) if possible.
+ * Returns the longest expected wait in the client's queue for a request with this timeout. If the expected wait is
+ * longer, the request is refused. The result is the timeout minus one disk stall (`HICCUP_MS`), clamped to between a
+ * quarter and half of the timeout.
  */
 export function waitMsMax(timeoutMs: number): number {
   return Math.max(timeoutMs / 4, Math.min(timeoutMs / 2, timeoutMs - HICCUP_MS));
@@ -154,8 +155,8 @@ export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
  */
 export const WATCH_PROGRESS_MS = 5_000;
 /**
- * A watch is reopened if its node sends neither events nor progress for three progress intervals. This constant is the
- * minimum of that timeout.
+ * Lower bound of a watch's silence timeout. The timeout is normally three progress intervals. If the node sends neither
+ * events nor progress for that long, the watch is reopened.
  */
 export const WATCH_PATIENCE_MS_MIN = DEAD_MS;
 
@@ -163,9 +164,9 @@ export const WATCH_PATIENCE_MS_MIN = DEAD_MS;
 export const ENDPOINTS_MAX = 32;
 
 /**
- * When a timer fires more than this late, answers may be waiting unread in the sockets. The engine then allows the same
- * time for reading them before it times out any request in flight. The value is small because timers are often late in
- * a busy program.
+ * Length of the grace period after a late timer. If a timer is late by more than this value, answers may be waiting
+ * unread in the sockets. The engine then waits this long before it times out any request in flight. The value is small
+ * because timers are often late in a busy program.
  */
 export const LISTEN_MS = 20;
 /** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */

@@ -105,7 +105,8 @@ export class SessionKeeper {
   }
 
   /**
-   * While writes are sent without a session because the cluster refused one, the error of that refusal; otherwise null.
+   * The error with which the cluster refused to open a session. Null unless writes are currently sent without a session
+   * because of that refusal.
    */
   get refusal(): QuorateError | null {
     return 'refusal' in this.#state ? this.#state.refusal : null;

@@ -49,7 +49,8 @@ export function wordOn(
     return 'anew';
   }
   const { code } = reply.failure;
-  // Both codes mean that the session is unusable. SESSION_NOT_OWNED occurs after the access token has changed.
+  // SESSION_EXPIRED and SESSION_NOT_OWNED both mean that the session is unusable, and are handled below.
+  // SESSION_NOT_OWNED occurs after the access token has changed. Any other failure goes to the caller.
   if (code !== 'SESSION_EXPIRED' && code !== 'SESSION_NOT_OWNED') return 'final';
   keeper?.lost(slot.session);
   return request.outcomeUnknown ? 'final' : 'anew';
@@ -62,9 +63,9 @@ export function renumber(request: Request): void {
 }
 
 /**
- * Records in the session that a request has completed, and returns the error to give to the caller. If the outcome is
- * unknown, the error is extended with the `session/sequence` string that `db.resolve` needs. For a write without a
- * session, it is extended with the reason why the cluster refused a session.
+ * Records in the session that a request has completed, and returns the error to give to the caller. An error with
+ * outcome `unknown` is extended. For a write in a session, it gets the `session/sequence` string that `db.resolve`
+ * needs. For a write without a session, it gets the reason why the cluster refused a session.
  */
 export function settleSlot(
   request: Request,

@@ -47,8 +47,8 @@ export class Endpoint {
   }
 
   /**
-   * Handles a membership report that lists `nodeId` at this address. If the address is disconnected and was known under
-   * another id, forgets that id, so that the next connection finds out which node is there now.
+   * Handles a membership report that lists `nodeId` at this address. If this endpoint is not connected and has a
+   * different node id, its id is cleared. The next handshake then shows which node is at the address.
    */
   saidToBe(nodeId: string): void {
     if (this.phase.kind !== 'open' && this.nodeId !== nodeId) this.nodeId = null;

@@ -69,7 +69,7 @@ export class Link {
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
-  /** The node's report about the leader (`view`) at the time when the node last answered a write. */
+  /** The value of `view` (the node's report of who leads) when the node last answered a write. */
   #wroteUnder: LeaderView | null = null;
   /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
   #shownPace: number | null = null;
@@ -80,8 +80,8 @@ export class Link {
   #nonce = 0;
   #suspected = false;
   /**
-   * When the client first saw that another node knows a leader in a higher term than this node's term. Null while this
-   * node is up to date, and Infinity once `becomesOutdated` has returned true.
+   * When the client noticed that this node is out of date, that is, another node reports a leader in a higher term.
+   * Null while this node is up to date. Infinity once `becomesOutdated` has returned true.
    */
   #outdatedSince: Millis | null = null;
 
@@ -105,8 +105,8 @@ export class Link {
   }
 
   /**
-   * Whether the node is known to reach the leader, because it has answered a write since its last report about the
-   * leader. The report alone proves nothing, because nodes keep reporting a dead leader for a while.
+   * Whether this node has shown that it can reach the leader, by answering a write since it last reported who leads.
+   * The report alone proves nothing, because nodes keep reporting a dead leader for a while.
    */
   get handsOn(): boolean {
     return this.#wroteUnder === this.view;
@@ -171,8 +171,8 @@ export class Link {
   }
 
   /**
-   * Returns true when this node has lagged behind `term` for `OUTDATED_MS`, and false on later calls. `term` is the
-   * highest term for which any node reports a leader.
+   * Returns true once, when this node's term has been lower than `term` for `OUTDATED_MS`. `term` is the highest term
+   * for which any node reports a leader.
    */
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;

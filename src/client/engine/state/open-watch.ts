@@ -109,7 +109,10 @@ export class OpenWatch {
     this.#parts = null;
   }
 
-  /** Handles a progress message. Fails if the message moves past a revision that is only partly received. */
+  /**
+   * Handles a progress message. Fails if a revision is only partly received and the message reports that revision or a
+   * later revision as complete.
+   */
   progress({ revision }: Progress): Result<WatchNews> {
     if (this.#parts !== null && revision >= this.#parts.revision) {
       return {

@@ -61,8 +61,8 @@ export interface Request {
   /** The connection on which the last attempt failed. The next attempt uses it only if all others are full. */
   avoid: Link | null;
   /**
-   * True if the next attempt is not charged to the retry budget. Either it was already charged, or it adds no load, as
-   * with a retry after a change of leader.
+   * True if the next attempt takes no token from the retry budget. Either the token was already taken, or the attempt
+   * adds no load, such as a retry after a change of leader.
    */
   skipsBudget: boolean;
   /** True if an earlier attempt of this write got no definite answer, and so may have been applied. */
@@ -76,8 +76,8 @@ export interface Request {
   /** The position of this request's latest attempt in the client's overall send order; 0 if it was never sent. */
   sentAs: number;
   /**
-   * A position in the client's overall send order (see `sentAs`). Writes that were sent after this position may be
-   * applied before the retry of this write. Null while no retry is expected.
+   * Identifies the writes that may be applied before this write's retry: those whose `sentAs` (position in the client's
+   * send order) is greater than this value. Null while no retry is expected.
    */
   behindSend: number | null;
   /** True if a later write to the same key may have been applied, so this write must not be retried (overtaking.ts). */

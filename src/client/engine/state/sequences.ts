@@ -5,9 +5,9 @@
  *   1 … through      completed, so their replies can be acknowledged
  *   through + 1 …    still in flight, or completed out of order
  *
- * A write that failed with outcome `unknown` holds back the acknowledgement, so that `db.resolve` can still look up its
- * outcome. Such writes are acknowledged anyway if the sequence numbers run out (oldest first) or if the cluster stores
- * too many replies (all at once). Their outcomes can then no longer be looked up.
+ * A write that failed with outcome `unknown` is not acknowledged, so that `db.resolve` can still look up its outcome.
+ * There are two exceptions. If the session runs out of sequence numbers, the oldest such write is acknowledged. If the
+ * cluster stores too many replies, all such writes are acknowledged. Their outcomes can then no longer be looked up.
  */
 import { WINDOW_MAX } from '../rules/timing.ts';
 
@@ -17,11 +17,14 @@ export class Sequences {
   #through = 0;
   readonly #settled = new Set<number>();
   readonly #unknown = new Set<number>();
-  /** Limit of writes in flight. Halved when the cluster refuses a write because it stores too many replies. */
+  /**
+   * The limit of writes in flight. It is halved when a write is refused because the cluster stores too many replies for
+   * this session.
+   */
   #window = WINDOW_MAX;
   /**
-   * The highest sequence number assigned when `#window` was last halved. Refusals of writes up to this number belong to
-   * the same burst, and do not halve the window again.
+   * The highest sequence number that had been assigned when `#window` (the limit of writes in flight) was last halved.
+   * Refusals of writes up to this number belong to the same burst, and do not halve the limit again.
    */
   #crowdedThrough = 0;
 
@@ -30,8 +33,8 @@ export class Sequences {
   }
 
   /**
-   * Whether another write can get a sequence number. A write that failed with outcome `unknown` does not prevent this,
-   * because `take` stops tracking such a write to make room.
+   * Whether another write can get a sequence number. Writes that failed with outcome `unknown` do not use up the
+   * numbers: when no number is free, `take` stops tracking the oldest of those writes.
    */
   get hasRoom(): boolean {
     return this.#inFlight < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
