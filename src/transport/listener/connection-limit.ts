@@ -21,9 +21,10 @@ export class ConnectionLimit {
   readonly #byNetwork = new Map<string, Set<Socket>>();
 
   /**
-   * `max` is the connection limit. `sureMs` is a grace period: a younger connection is evicted only for a new
-   * connection from a network that has fewer connections. Without the grace period, hundreds of clients that connect at
-   * once would keep aborting each other's handshakes, and none would succeed.
+   * `max` is the connection limit. `sureMs` is a grace period for new connections. During its grace period, a
+   * connection is evicted only if the arriving connection comes from a remote network with fewer connections. Without
+   * the grace period, hundreds of clients that connect at once would keep aborting each other's handshakes, and none
+   * would succeed.
    */
   constructor(max: number, clock: Pick<Clock, 'now'>, sureMs: number) {
     this.#max = max;

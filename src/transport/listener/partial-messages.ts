@@ -9,8 +9,9 @@ import type { WebSocket } from 'ws';
 /** The estimated memory overhead of each received buffer. It matters when a client sends each byte separately. */
 const PIECE_BYTES = 512;
 /**
- * If fewer bytes than this remain after a complete message was subtracted, they are ignored. They may just be the frame
- * headers of that message, which can have up to 16 fragments (socket-options.ts).
+ * Tolerance of the count of buffered bytes. If fewer bytes than this remain counted after a message is complete, the
+ * count is reset to 0. The remainder may just be the headers of that message's fragments, of which there can be 16
+ * (socket-options.ts).
  */
 const REST_BYTES = 256;
 

@@ -103,8 +103,8 @@ export class Dialler {
       stepSince = clock.now();
       if (this.#underWay.has(socket)) this.#awaitHeadway();
     });
-    // A plain HTTP response suggests that the wrong server is at this address. A 5xx status does not, because a node
-    // returns it when it is full or stopping.
+    // An HTTP response instead of a WebSocket upgrade suggests that the wrong server is at this address. A 5xx status
+    // is the exception, because a Quorate node returns 5xx when it is full or stopping.
     socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) =>
       this.#failed(socket, address, statusCode < 500 ? `HTTP status ${statusCode}, ${statusMessage}` : null),
     );

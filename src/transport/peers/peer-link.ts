@@ -133,12 +133,14 @@ export class PeerLink {
     if (this.#stalledTicks > stalledHeartbeatsMax) return this.cut('stalled');
     if (this.#partial.takeGrowth()) {
       // A large frame is still arriving, and the peer's heartbeats and replies are queued behind it. Send an `arriving`
-      // message to both the peer and this node, so that neither concludes that the other has failed.
+      // message to the peer, and deliver the same message locally, so that neither node concludes that the other has
+      // failed.
       this.#sendFrame(ARRIVING);
       this.#owner.messages(this, ARRIVING);
     } else if (this.#phase.name !== 'greeting' && !this.#sentSinceTick) {
-      // Ping an idle connection, even if the peer has not confirmed the handshake yet. The peer may already be applying
-      // its idle timeout, which can expire before the confirmation gets here.
+      // Ping an idle connection, even if the peer has not confirmed the handshake yet. The peer may already consider
+      // the connection up. Without a ping, the peer's idle timeout could expire while its confirmation is still on the
+      // way.
       this.#sendFrame(PING);
     }
     this.#sentSinceTick = false;
@@ -200,8 +202,8 @@ export class PeerLink {
       const message = messages[place];
       if (message === undefined) return;
       if (this.#handshake(message) === 'ended') return;
-      // Move past each handshake message. The exception is an ordinary message that has confirmed the handshake,
-      // because that message must still be delivered.
+      // Skip the messages that belong to the handshake. An ordinary message can also complete the handshake. Do not
+      // skip such a message, because it must be delivered below.
       if (!this.isUp || message.type === 'hello') place += 1;
     }
     this.#deliver(place === 0 ? messages : messages.slice(place));

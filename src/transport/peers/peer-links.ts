@@ -155,8 +155,8 @@ export class PeerLinks {
       const addresses = found.get(id) ?? [];
       const known = this.#slots.get(id);
       if (known?.dialler) known.dialler.addresses = addresses;
-      // Cancel a pending disconnect, because the peer is a member again. This can also happen while this node replays
-      // old membership changes from its log.
+      // Cancel any disconnect that was scheduled when this peer was removed, because the peer is a member again. A peer
+      // can also be removed and re-added while this node replays old membership changes from its log.
       known?.leaving?.();
       if (known !== undefined) known.leaving = null;
       if (known?.link) this.#rejudge(known.link);

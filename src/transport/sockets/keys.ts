@@ -8,7 +8,7 @@ import type { SecureContext, SecureContextOptions, SecureVersion } from 'node:tl
 export interface Keys {
   readonly cert: string;
   readonly key: string;
-  /** The certificate of the CA. The name in any certificate that this CA has signed is trusted. */
+  /** The certificate of the CA. Any certificate signed by this CA is accepted as proof of the name that it contains. */
   readonly ca: string;
 }
 
