@@ -44,9 +44,9 @@ function noDataDirectory(folder: string): QuorateError {
 }
 
 /**
- * Like `enterDirectory`, but opens the node's previous data if the node has moved that data aside as unusable and has
- * not rejoined its cluster yet (storage/directory/replacement.ts). The previous data may be the last copy in the
- * cluster.
+ * Like `enterDirectory`, with one exception. A node moves unusable data aside and then rejoins its cluster
+ * (storage/directory/replacement.ts). If the node has not rejoined yet, this function opens the old data instead,
+ * because that data may be the last copy in the cluster.
  */
 export async function enterLastData(folder: string): Promise<PlaceAtRest> {
   const place = await enterDirectory(folder);
@@ -68,8 +68,8 @@ export async function readIdentity({ files, path: folder }: PlaceAtRest): Promis
 }
 
 /**
- * Returns a RECOVERING error if the node has lost its data and has not rejoined its cluster, so that its log is empty.
- * Otherwise returns null.
+ * Returns a RECOVERING error if the node has lost its data and has not rejoined its cluster yet; otherwise null. The
+ * log of such a node is empty.
  */
 export function lossOf({ nodeId, replaces }: Identity): QuorateError | null {
   if (replaces === null) return null;

@@ -1,8 +1,8 @@
 /**
- * Reads the snapshot and the whole log of a stopped node, for recovery when no other node has data any more. The checks
- * are those of a normal start, except that damage to the log's database is ignored if no entry was lost. So this can
- * also read a log that the node has rejected at startup and moved aside. The node itself would wait forever for its
- * peers to replace that log.
+ * Reads the snapshot and the whole log of a stopped node, to recover a cluster in which no other node has data left. It
+ * runs the checks of a normal start, but ignores damage to the log's database if no entry was lost. So it can read a
+ * log that the node rejected at startup and moved aside. Left alone, that node would wait forever for its peers to send
+ * it new data.
  */
 import type { StateMachine } from '../../kv/index.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
@@ -35,8 +35,9 @@ export interface LastCopy {
    */
   readonly committedIndex: LogIndex;
   /**
-   * Describes damage that was ignored because no entry appears to be lost. The evidence is the log's state record and
-   * the watermark file, which counts the durable writes to the log. That count may lag by a few writes.
+   * Describes damage that was ignored because no entry appears to be lost. Lost entries are detected from the log's
+   * metadata and from the watermark file, which counts the durable writes to the log. That count may lag by a few
+   * writes.
    */
   readonly passedOver: readonly string[];
 }
@@ -106,9 +107,9 @@ async function readCopy(
 }
 
 /**
- * Recreates a lost watermark file (the count of durable writes to the log) from the log's state record, in memory only.
- * Returns true if it did. The file serves only to detect a truncated log, so the last copy of a log is usable without
- * it.
+ * Recreates a missing or damaged watermark file (the count of durable writes to the log) from the log's metadata. The
+ * new file exists only in memory. Returns true if the file was recreated. The file is needed only to detect a truncated
+ * log, so its loss should not prevent reading the last copy of the data.
  */
 async function replaceLostWatermark({ files }: PlaceAtRest, engine: KeyValueEngine): Promise<boolean> {
   const file = await files.read(WATERMARK_FILE);

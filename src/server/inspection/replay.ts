@@ -20,7 +20,7 @@ export interface Replayed {
   readonly machine: StateMachine;
   /** The last index of the snapshot; 0 if there was none. */
   readonly snapshotIndex: number;
-  /** The last index that the node knew to be committed. Later entries may be committed too, without its knowledge. */
+  /** The last index that the node knew to be committed. The cluster may have committed later entries too. */
   readonly committedIndex: number;
   readonly lastIndex: number;
   /** Describes each damaged part that was skipped or that ended the replay early. */
@@ -47,8 +47,8 @@ export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Repla
   });
   await snapshots.load(true);
   const { machine, last } = await restoreState(snapshots, state?.base.index ?? 0, offline(tmpdir()), warn);
-  // If the log conflicts with the snapshot, the snapshot came from a peer to replace the log. Ignore the log, which a
-  // start would delete (log-joining.ts).
+  // A snapshot that conflicts with the log was fetched from a peer to replace that log. Ignore the log, because the
+  // node would delete it at its next start (log-joining.ts).
   if (await standsInPlaceOf(last, engine))
     return { machine, snapshotIndex: last.index, committedIndex: last.index, lastIndex: last.index, damage };
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);
@@ -74,7 +74,10 @@ async function readStateRecord(engine: KeyValueEngine): Promise<StateRecord | nu
   return found.kind === 'sound' ? found.state : null;
 }
 
-/** Applies log entries up to index `to`. Returns why it ended early, or null. Rejects when `interrupt` is aborted. */
+/**
+ * Applies the log entries up to index `to`. Returns the reason if it had to stop before `to`, otherwise null. Rejects
+ * when `interrupt` is aborted.
+ */
 export async function applyLog(
   engine: KeyValueEngine,
   machine: StateMachine,

@@ -1,5 +1,6 @@
 /**
- * Lists the snapshots of a data directory and their damage, with the number of the chunk and its position in the file.
+ * Lists the snapshots of a data directory and any damage in them. A damaged chunk is reported with its number and its
+ * position in the file.
  */
 import type { PlaceAtRest } from '../../storage/at-rest/place-at-rest.ts';
 import { chunkRange, decodeManifest, isSoundChunk, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';

@@ -25,11 +25,11 @@ export const SCRUB_PACE: ScrubPace = {
 
 /** The shortest pause between two reads of the scrubber. */
 const REST_MS = 10;
-/** If the scrubber's timer fires more than this late, the node counts as busy. */
+/** The node counts as busy if the scrubber's timer is delayed by more than this. */
 const LATE_MS = 20;
 /**
- * The extra pause before the next read when the node is busy. After it the scrubber reads even if the node is still
- * busy, because the data of a busy node must be checked too.
+ * The extra pause before the scrubber's next read when the node is busy. After the pause, the scrubber reads even if
+ * the node is still busy. Otherwise the data of an always busy node would never be checked.
  */
 const BUSY_REST_MS = 1_000;
 

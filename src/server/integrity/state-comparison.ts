@@ -15,8 +15,8 @@ import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 /** The number of digests kept for each voter, about one a second. A node that lags further is not compared. */
 const KEPT = 32;
 /**
- * How long this node waits for the peers' state digests of an entry. The unit is the number of further digests that
- * this node computes meanwhile, about one a second.
+ * How long this node waits for its peers' state digests of an entry: until it has computed this many newer digests
+ * itself. A node computes about one digest a second.
  */
 const WAITED_FOR = 5;
 
@@ -50,14 +50,16 @@ export class StateComparison {
     return this.#agreedIndex;
   }
 
-  /** Describes which states differ while no majority shows which one is right; null otherwise. */
+  /**
+   * Describes a mismatch between the nodes' states in which no state has a majority; null if there is no such mismatch.
+   */
   get undecided(): string | null {
     return this.#undecided?.sentence ?? null;
   }
 
   /**
-   * True if the voters' states differed at some entry, and no majority has agreed with this node at that entry or a
-   * later one.
+   * True if this node's state may be wrong: the voters' states differed at some entry, and no majority has confirmed
+   * this node's state at that entry or since.
    */
   get isInDoubt(): boolean {
     const own = this.#told.get(this.#options.self) ?? [];

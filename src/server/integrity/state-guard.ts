@@ -111,8 +111,8 @@ export class StateGuard {
   }
 
   /**
-   * Called when the `NodeCore` has stopped. Ends the quarantine: it applied to that core's state machine, and the next
-   * core loads a new one.
+   * Called when the `NodeCore` has stopped. Ends the quarantine of a wrong state, because the next core loads a new
+   * state machine.
    */
   closed(): void {
     this.halt();

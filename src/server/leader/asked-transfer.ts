@@ -43,8 +43,8 @@ export class AskedTransfer {
   readonly #silentMsMax: Millis;
   readonly #asked = new Map<Ref, Asked>();
   /**
-   * Transfers that the Raft core has ended, but that are not answered until the next leader is known. The target may
-   * still be running its election.
+   * Transfer requests that the Raft core has finished with, but whose clients still wait for an answer. They are
+   * answered once the next leader is known; the target may still be running its election.
    */
   readonly #undecided = new Set<Asked>();
   #nextRef = FIRST_REF;
@@ -74,13 +74,16 @@ export class AskedTransfer {
     this.#raft.step({ type: 'transfer', ref, to: target.id }, now);
   }
 
-  /** Gives up leadership because the state of this node is wrong. */
+  /**
+   * Transfers leadership to another node if this node leads. Called when this node's state differs from the majority's.
+   */
   handOver(now: Millis): void {
     if (this.#view.isLeader) this.#raft.step({ type: 'transfer', ref: HAND_OVER_REF, to: null }, now);
   }
 
   /**
-   * Returns the voter named `to`, or the most up-to-date voter if `to` is null, or the reason why it cannot take over.
+   * Returns the target of a transfer: the voter named `to`, or the most up-to-date voter if `to` is null. If that voter
+   * cannot take over, returns the reason as a string.
    */
   #targetOf(to: string | null, now: Millis): PeerStatus | string {
     const status = this.#raft.status();

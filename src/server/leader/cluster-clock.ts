@@ -32,8 +32,8 @@ export class ClusterClock {
   }
 
   /**
-   * The highest cluster time in this node's log, committed or not. It may be too high if entries that were in the log
-   * at startup have been truncated since.
+   * The highest cluster time in this node's log, including uncommitted entries. The value may be too high if the log
+   * loaded at startup has since been truncated.
    */
   get highest(): Millis {
     return this.#tail.at(-1)?.stamp ?? Math.max(this.#stored?.stamp ?? 0, this.#applied);
@@ -57,7 +57,7 @@ export class ClusterClock {
   /** Forgets the cluster times of the entries from index `from` on, which were truncated from the log. */
   truncated(from: LogIndex): void {
     while ((this.#tail.at(-1)?.index ?? 0) >= from) this.#tail.pop();
-    // Of the entries that were in the log at startup, only those before `from` remain.
+    // If the truncation reaches into the log that was loaded at startup, lower the recorded end of that log.
     if (this.#stored !== null && this.#stored.through >= from) {
       this.#stored = { stamp: this.#stored.stamp, through: from - 1 };
     }

@@ -19,7 +19,7 @@ export const LOOK_EVERY_MS = 50;
 /**
  * The most leases, and the most keys, that expire in one log entry. A single lease always expires as a whole, however
  * many keys it has. The limit is high because each entry costs a commit, which is slow on a busy disk. With this limit,
- * 20,000 leases with one key each need five entries. A client's write waits for at most one of these entries
+ * 20,000 leases with one key each need five entries. A client's write waits for at most one expiry entry
  * (writes/write-batches.ts).
  */
 const LEASES_AT_ONCE = 8_192;
@@ -52,8 +52,8 @@ export class DeadlineKeeper {
   #term: Term | null = null;
   #lookAt: Millis = 0;
   /**
-   * True if expiry is postponed to the next check: this check ran late, so renewals may be waiting unread in the
-   * sockets. Never true twice in a row, because on some machines every check runs late.
+   * True if the last expiry check ran late and was therefore skipped: lease renewals may be waiting unread in the
+   * sockets. Two checks in a row are never skipped, because on some machines every check runs late.
    */
   #listens = false;
 
@@ -94,8 +94,8 @@ export class DeadlineKeeper {
     if (term === null) return;
     const { appliedIndex, isUnfinished } = this.#machine;
     if (isUnfinished) {
-      // Postpone the expiry check while a long entry is being applied. Moving the due time keeps the check from
-      // counting as late: the node still reads lease renewals from its sockets meanwhile.
+      // Postpone the expiry check while a long entry is being applied. Also advance the check's due time, so that the
+      // check is not skipped as late afterwards. Skipping is unnecessary, because the node keeps reading renewals.
       this.#lookAt = Math.max(this.#lookAt, now);
       return;
     }

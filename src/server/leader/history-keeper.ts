@@ -69,9 +69,9 @@ export class HistoryKeeper {
   }
 
   /**
-   * Frees some compacted history, and proposes a `compact` if one is due. Changes from the position `told` on are kept,
-   * because they have not been sent to watches yet. Called once per event-loop turn, before proposals go to the Raft
-   * core.
+   * Frees some compacted history, and proposes a `compact` if one is due. `told` is the position of the first change
+   * not yet sent to watches; history from there on is kept. Called once per event-loop turn, before proposals go to the
+   * Raft core.
    */
   turn(now: Millis, told: ChangePlace): void {
     const freed = this.#machine.cleanUp(EVENTS_PER_TURN, told);

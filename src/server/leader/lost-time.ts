@@ -22,8 +22,8 @@ export class LostTime {
   readonly #clock: ClusterClock;
   readonly #electionTimeoutMaxMs: Millis;
   /**
-   * When the event loop is expected to run next: the wake-up time that it last requested, or the arrival time of the
-   * latest event since then. Lateness is measured from this time.
+   * The time from which the event loop's lateness is measured. It is the wake-up time that the loop last requested. If
+   * an event has arrived since that request, it is the time of the latest event.
    */
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   /** Delays before this time have already been subtracted from cluster time. */
@@ -40,8 +40,8 @@ export class LostTime {
   }
 
   /**
-   * Called whenever the loop runs. If the loop is an election timeout or more late, subtracts the delay from cluster
-   * time.
+   * Detects a pause of the process, and subtracts the pause from cluster time. A pause is a delay of the event loop by
+   * at least an election timeout. Called whenever the loop runs.
    */
   called(now: Millis): void {
     const lateMs = now - this.#wakeAt;

@@ -13,7 +13,10 @@ import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 
-/** How often learners are checked. A learner has caught up if it has all that was committed at the previous check. */
+/**
+ * The interval between checks of the learners. A learner counts as caught up if it has every entry that was committed
+ * at the time of the previous check.
+ */
 const LOOK_EVERY_MS: Millis = 500;
 
 export class Promotions {

@@ -35,8 +35,8 @@ export class Meters {
   #leaderChanges = 0;
 
   /**
-   * `preciseNow` is a high-resolution clock for timing the stages of the loop; without it their times stay 0. Each
-   * answered request is published on `channel` while that has subscribers.
+   * `preciseNow` is a high-resolution clock for timing the stages of the event loop; without it, all stage times stay
+   * 0. If `channel` has subscribers, a message is published on it for each answered request.
    */
   constructor(preciseNow: () => Millis = () => 0, channel: RequestChannel | null = null) {
     this.#channel = channel;

@@ -1,8 +1,8 @@
 import type { Millis } from '../../raft/contract/types.ts';
 
 /**
- * The stages of work in a node's event loop that are timed. Reading frames and the work of Node.js itself belong to no
- * stage.
+ * The stages into which the work of a node's event loop is divided for timing. Time spent reading network frames or
+ * inside Node.js itself is not counted in any stage.
  */
 export const STAGES = ['step', 'persist', 'apply', 'send', 'snapshot'] as const;
 export type Stage = (typeof STAGES)[number];
@@ -14,12 +14,15 @@ export class StageClock {
   #stage: Stage | null = null;
   #since: Millis = 0;
 
-  /** `now` must be a precise clock. */
+  /** `now` must be a high-resolution clock. */
   constructor(now: () => Millis) {
     this.#now = now;
   }
 
-  /** Begins a stage, and returns the previous stage. The caller must pass that to `enter` when its work is done. */
+  /**
+   * Starts timing `stage`, and returns the previous stage. When the work is done, call `enter` again with the returned
+   * stage.
+   */
   enter(stage: Stage | null): Stage | null {
     const now = this.#now();
     const before = this.#stage;

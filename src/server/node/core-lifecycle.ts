@@ -217,14 +217,15 @@ export class CoreLifecycle {
     if (this.#closed) return fetched?.machine.close();
     const { snapshots } = this.#directory;
     const warn = (message: string): void => this.#log.warn({}, message);
-    // Use the state fetched from a peer only if its snapshot is completely on disk. Otherwise restore the previous
-    // state; the node is then still behind the leader.
+    // Use the state fetched from a peer only if its snapshot is completely on disk. Otherwise load the node's previous
+    // state from disk, which leaves the node behind the leader as before.
     const isThere = fetched !== null && snapshots.manifests.some(({ last }) => isSame(last, fetched.last));
     const restored = isThere
       ? fetched
       : await restoreState(snapshots, log.baseIndex, stateOptions(this.#settings, this.#host), warn);
     if (!isThere) fetched?.machine.close();
-    // Delete the files of snapshots that are no longer listed. They end before the log begins, so they are useless.
+    // Delete the files of snapshots that the store no longer lists. Those snapshots end before the log begins, so the
+    // node cannot start from them.
     else this.#begin(() => snapshots.keepOnly(new Set(snapshots.manifests.map(({ id }) => id))));
     if (this.#closed) return restored.machine.close();
     const core = new NodeCore({

@@ -113,8 +113,8 @@ function rulesStatus(source: RulesSource | null): NodeStatus['accessRules'] {
 }
 
 /**
- * Hashes the state digest before it is published. From the raw digests before and after a write, a reader could compute
- * the record that was written.
+ * Hashes the state digest again before it is shown in the status. The raw digest would leak data: from its values
+ * before and after a write, a client could compute the record that was written.
  */
 function shownDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex').slice(0, 32);

@@ -21,7 +21,7 @@ export interface EtcdOwner {
   readonly clock: HostClock;
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
-  /** Returns true while clients with different identities (callers) use the node. */
+  /** Returns true while more than one caller (client identity) is using the node. */
   readonly isShared: () => boolean;
   readonly pauses: BulkPauses;
   status(): NodeStatus;

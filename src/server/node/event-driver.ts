@@ -1,7 +1,7 @@
 /**
- * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the time at
- * which the loop must run again. A timer wakes the loop at that time. Nearly every call postpones the time, so the
- * timer is not reset after each call. If the timer fires too early, it is set again.
+ * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the next
+ * wake-up time. A timer runs the loop at that time. Nearly every call moves the wake-up time later, and the timer is
+ * not reset for that. Instead, a timer that fires too early is set again.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
@@ -29,8 +29,8 @@ export class EventDriver {
   readonly #effects: DriverEffects;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   /**
-   * When the wake-up timer fires; infinite if it is not set. This may be earlier than `#wakeAt`, which the loop
-   * requested.
+   * When the wake-up timer will fire; infinite if it is not set. The timer may fire before `#wakeAt`, the time that the
+   * loop requested.
    */
   #alarmAt: Millis = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel = () => {};

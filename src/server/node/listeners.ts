@@ -163,5 +163,8 @@ const CLIENTS_ARRIVING_MAX = 1_024;
  */
 const SECURE_CLIENTS_ARRIVING_MAX = 256;
 
-/** The most connections on the peer port. Each peer needs one; the rest allows for old ones that are still closing. */
+/**
+ * The most connections on the peer port. Each peer needs only one; the surplus is for old connections that are still
+ * closing.
+ */
 const PEER_CONNECTIONS_MAX = 64;

@@ -1,4 +1,4 @@
-/** This machine, as a node uses it: its clocks, random numbers, disk, heap and network. */
+/** Implements `NodeHost` with the real clocks, random numbers, disk, heap and network of this machine. */
 import { randomBytes } from 'node:crypto';
 import { channel } from 'node:diagnostics_channel';
 import path from 'node:path';
@@ -25,8 +25,8 @@ const machineClock: HostClock = {
 };
 
 /**
- * The file for values that do not fit into memory. It is unlinked right after it is created, so only a crash at that
- * moment leaves it behind, empty.
+ * The name of the temporary file for values that do not fit into memory. The file is unlinked right after it is
+ * created. A crash between those two steps leaves an empty file behind.
  */
 const SCRATCH_FILE = 'quorate.scratch';
 

@@ -218,8 +218,8 @@ export class NodeCore implements RunningCore {
         explain: this.#explain,
         drawName,
         roomFor: (freesBytes) => snapshotRoom(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
-        // `true` selects the higher of the two free-space thresholds, at which a shortage ends. With the lower
-        // threshold, the node could keep unneeded files while it still reports a shortage to the cluster.
+        // Free space has two thresholds: a shortage begins at the lower one and ends at the higher one. `true` selects
+        // the higher one, so that the node keeps deleting unneeded files for as long as it reports a shortage.
         isShort: () => isShort(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
         durableTerm: () => this.raft.status().durableTerm,
         isInDoubt: () => this.#effects.isInDoubt(),

@@ -232,7 +232,7 @@ export class NodeLoop {
     }
   }
 
-  /** Called once the loop has been stopped for good. */
+  /** Called when the loop has stopped permanently. Writes the audit records of writes that are still unanswered. */
   halted(): void {
     this.#clients.halted();
   }

@@ -141,7 +141,7 @@ export class RunningNode {
     return this.#ready.promise;
   }
 
-  /** Resolves with the reason if the node cannot continue. It serves nothing after that, and the process should end. */
+  /** Resolves with the error if the node fails. A failed node serves no more requests, and the process should exit. */
   get failed(): Promise<QuorateError> {
     return this.#failed.promise;
   }
@@ -256,8 +256,9 @@ export class RunningNode {
   }
 
   /**
-   * Closes the peer connections and the core, runs `work`, and joins the cluster again. `work` changes the identity of
-   * the data directory: it replaces lost data, or records that the node was admitted as a member.
+   * Closes the peer connections and the core, runs `work`, and joins the cluster again. `work` updates the data
+   * directory in between: it either starts a new directory after data loss, or records that the node was admitted as a
+   * member.
    */
   #beginAgain(former: Peers, work: () => Promise<void>): void {
     const [directory, life] = [this.#directory, this.#life];
@@ -409,7 +410,7 @@ export class RunningNode {
     await this.#etcd.close();
     await this.#peers?.close();
     if (this.#listeners !== null) await closeAll(Object.values(this.#listeners));
-    // Only wait for the start to end. A failed start is reported through `startNode` or `failed`.
+    // Wait for a start in progress to finish. Ignore its error, which is reported through `startNode` or `failed`.
     await this.#starting.catch(() => {});
     await this.#life?.close();
     await this.#host.audit?.stop();

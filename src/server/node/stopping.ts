@@ -77,8 +77,8 @@ export class Stopping {
   }
 
   /**
-   * Repeats the leadership transfer if this node is the leader while it waits for its clients to disconnect. Called
-   * once per event-loop turn.
+   * Starts another leadership transfer if this node is still, or again, the leader while it waits for its clients to
+   * disconnect. Called once per event-loop turn.
    */
   turn(now: Millis): void {
     const leads = this.#phase === 'draining' && this.#view.isLeader;

@@ -20,8 +20,8 @@ import type { WaitingList } from '../contract/waiting-list.ts';
 
 const MIB = 1024 * 1024;
 /**
- * Answers below this size do not count towards the byte limits. A client's open requests are limited, so its small
- * answers total at most 1 MiB.
+ * Answers below this size do not count towards the byte limits. This is safe because a client can have only a limited
+ * number of open requests, so its small answers total at most 1 MiB.
  */
 const COUNTED_BYTES = 1024;
 

@@ -14,7 +14,10 @@
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 
-/** If the event loop runs this much later than planned, the leader's answer may be waiting unread in the socket. */
+/**
+ * The event loop counts as late if it runs this long after the planned time. Reads are then not refused as too stale
+ * yet, because the leader's answer may be waiting unread in the socket.
+ */
 const LATE_MS: Millis = 10;
 
 export interface BoundedPorts {
@@ -33,7 +36,8 @@ interface Waiting {
   readonly request: ReadRequest;
   readonly boundMs: Millis;
   /**
-   * When the read is refused as too stale: after waiting for its maximum age, or at its deadline if that is earlier.
+   * The time at which the waiting read is refused as too stale: after it has waited for `boundMs`, or at the request's
+   * deadline, whichever comes first.
    */
   readonly until: Millis;
 }
@@ -51,7 +55,7 @@ export class BoundedReads {
    * because the leader's answer may be waiting unread in the socket.
    */
   #listens = false;
-  /** When the last read index request was sent; -Infinity if it will never be answered. */
+  /** When the last read index request was sent; -Infinity if no answer to that request can be expected. */
   #askedAt = Number.NEGATIVE_INFINITY;
   #wantsProof = false;
 
@@ -106,8 +110,8 @@ export class BoundedReads {
   }
 
   /**
-   * Refuses the reads that cannot be answered in time. If the event loop ran late, waits for one more call first,
-   * because the leader's answer may be waiting unread in the socket.
+   * Refuses the reads that cannot be answered in time. If the event loop ran late, the refusal is postponed to the next
+   * call, because the leader's answer may be waiting unread in the socket.
    */
   turn(now: Millis): void {
     const { wakeAt } = this;

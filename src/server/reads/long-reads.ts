@@ -28,8 +28,8 @@ const HELD_MS_MAX: Millis = 4_000;
  */
 const FEW_STEPS = 64;
 /**
- * The steps of work (about 2 µs each) charged for a read that was tried at once but did not finish. The charge is high
- * because the first step may have read a whole page of keys.
+ * A new read is first tried without queueing. If it does not finish, this many steps (about 2 µs each) are charged to
+ * the work budget. The charge is high because the read's first step may have loaded a whole page of keys.
  */
 const VAIN_STEPS = 256;
 /** Converts the size of an answer into steps of work: encoding and sending this many bytes takes about 2 µs. */
@@ -59,7 +59,10 @@ export class LongReads {
   /** Until this time, applying committed entries has priority over beginning the next long read. */
   #restsUntil: Millis = 0;
   #isOpen = false;
-  /** The remaining work budget of this event-loop turn for reads that are tried at once, in steps of about 2 µs. */
+  /**
+   * The work budget that is left in this event-loop turn for trying new reads without queueing them, in steps of about
+   * 2 µs.
+   */
   #aheadSteps: number;
 
   /** `stepsPerTurn` is the work that long reads may do in one event-loop turn, in steps of about 2 µs. */
@@ -79,14 +82,17 @@ export class LongReads {
     return this.#current !== null || !this.#waiting.isEmpty;
   }
 
-  /** True while a queued read is being resubmitted. The read passed to `take` then becomes the current long read. */
+  /**
+   * True while `turn` is starting a queued read. During that time, `take` makes its argument the current long read
+   * instead of queueing it again.
+   */
   get isOpen(): boolean {
     return this.#isOpen;
   }
 
   /**
-   * Answers the read at once if it is short, even while a long read is in progress, and otherwise queues it. A read
-   * that is being resubmitted from the queue becomes the current long read instead.
+   * Answers a short read at once, even while a long read is in progress. Queues any other read. When `turn` later
+   * resubmits a queued read through this method, that read becomes the current long read.
    */
   take(read: LongRead): void {
     if (this.#isOpen) {

@@ -63,7 +63,7 @@ export class ReadPath {
   /** Reads that are admitted but not part of a request to the leader yet. */
   readonly #fresh = new WaitingList<ReadRequest>();
   #question: OpenQuestion | null = null;
-  /** Reads with a read index that is not applied yet. */
+  /** Reads that have their read index, and wait for this node to apply the log up to that index. */
   #confirmed: { readonly index: LogIndex; readonly requests: readonly ReadRequest[] }[] = [];
   /**
    * When `#confirmed` reaches this length, reads that have timed out are removed from it. Otherwise it would keep
@@ -122,8 +122,8 @@ export class ReadPath {
   }
 
   /**
-   * Accepts a read. `now` must be taken after the request has arrived, because a bounded read's age is measured at
-   * `now`.
+   * Accepts a read. `now` must be a clock reading from after the request arrived, because a bounded-staleness read
+   * measures the age of the state at `now`.
    */
   admit(request: ReadRequest, now: Millis): void {
     const { level } = request;
@@ -162,7 +162,8 @@ export class ReadPath {
 
   flush(now: Millis): void {
     if (now < this.#notBefore) return;
-    // The retry delay is over. Clear it so that `wakeAt` does not stay in the past while the reads wait for a leader.
+    // The retry delay is over, so clear it. Otherwise `wakeAt` would stay in the past while the reads wait for a
+    // leader, and the event loop would spin.
     this.#notBefore = 0;
     if (!this.#hasToAsk) return;
     const isWanted = this.#bounded.wantsProof;

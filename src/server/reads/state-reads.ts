@@ -41,7 +41,7 @@ export class StateReads {
   readonly #machine: ReadMachine;
   readonly #answers: ReadAnswers;
   /**
-   * Resubmits a read that had to wait. The state has aged meanwhile, so the bound of a bounded read is checked again.
+   * Resubmits a read that had to wait. The state has aged meanwhile, so a read's staleness limit must be checked again.
    */
   readonly #askAgain: (request: ReadRequest, now: Millis) => void;
   /** Reads of a revision that is not applied yet. */

@@ -27,8 +27,8 @@ import type { Restored } from './restore.ts';
 import type { StateOptions } from './chunks.ts';
 
 /**
- * How long `isBehind` stays true after `lacks` was called. While this node lacks entries that the leader has compacted,
- * each heartbeat causes a call of `lacks`.
+ * How long `isBehind` stays true after the last call of `lacks`. Each heartbeat from the leader causes such a call for
+ * as long as this node needs entries that the leader has compacted.
  */
 const TOLD_MS = 1_000;
 /**
@@ -95,8 +95,8 @@ export class SnapshotFetcher {
   #heardAt: Millis = 0;
   #toldAt: Millis = Number.NEGATIVE_INFINITY;
   /**
-   * The id of the last fetched snapshot that was damaged. This node does not ask to resume it, because the sender would
-   * then offer that snapshot again instead of a newer one.
+   * The id of the last fetched snapshot that turned out to be damaged. This node never asks to resume that download,
+   * because the sender would then offer the damaged snapshot again instead of a newer one.
    */
   #bad: string | null = null;
 
@@ -127,7 +127,7 @@ export class SnapshotFetcher {
     if (phase.type === 'opening' || phase.type === 'installing' || phase.type === 'halted') return;
     // Retry the installation: a fully received snapshot has to wait until its term is durable on this node.
     if (phase.type === 'receiving') this.#advance(phase);
-    // While this node's own disk is slow, requesting the snapshot again would not help.
+    // Do not request the snapshot again while a chunk is being written: the delay is then caused by this node's disk.
     if (this.#phase !== phase || (phase.type === 'receiving' && phase.writing)) return;
     const isFresh = now - this.#heardAt < ANEW_MS;
     // Keep a transfer that is making progress even if its sender no longer leads: a snapshot contains only committed
@@ -161,8 +161,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Abandons the transfer and deletes partial snapshots if this node has meanwhile applied all entries that they cover,
-   * for example from the log of a new leader. Called between event-loop turns.
+   * Abandons the download and deletes partial snapshots that are no longer needed. A snapshot is not needed once this
+   * node has applied all its entries, for example from the log of a new leader. Called between event-loop turns.
    */
   turn(): void {
     const phase = this.#phase;

@@ -25,8 +25,8 @@ import { chunksOf } from './chunks.ts';
 /** The shortest pause between two chunks of 256 KiB, so that other work can run. */
 const REST_MS = 4;
 /**
- * The next snapshot is not due before the log has grown by this many times the size of the last snapshot. So snapshots
- * write at most half as many bytes as the log.
+ * Between two snapshots, the log must grow by at least this many times the size of the last snapshot. This limits the
+ * bytes written for snapshots to half of those written for the log.
  */
 const LOG_FOR_STATE = 2;
 /**
@@ -37,18 +37,18 @@ const REPLAY_MS_MAX = 1_500;
 /** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/limits.md). */
 const RESTORE_MS_PER_BYTE = 0.000_025;
 /**
- * When disk space is low, an extra snapshot is made to free space only if it frees more than this many bytes, and more
- * than `WORTHWHILE_SHARE` of its own size.
+ * When disk space is low, the node makes an extra snapshot so that it can delete older files. It does so only if the
+ * net gain exceeds both this many bytes and `WORTHWHILE_SHARE` of the new snapshot's size.
  */
 const WORTHWHILE_BYTES = 1024 * 1024;
 const WORTHWHILE_SHARE = 1 / 4;
 /**
- * A dry run measures the size of a snapshot without writing it. The pause after a dry run is this many times its
- * duration, because dry runs often find that no space can be freed.
+ * The pause after a dry run, as a multiple of the dry run's duration. A dry run measures a snapshot's size without
+ * writing it. The pause is long because dry runs often find that a new snapshot would free no space.
  */
 const MEASURE_REST = 10;
 const NOTHING: LogSoFar = { bytes: 0, replayMs: 0 };
-/** The value of `#floorKnown` while no snapshot has been made or measured. It is lower than every revision. */
+/** The value of `#floorKnown` (a revision) before the first snapshot is made or measured. Lower than every revision. */
 const NEVER = -1;
 
 export interface MakerOptions {
@@ -129,7 +129,10 @@ export class SnapshotMaker {
   #logBefore: LogSoFar = NOTHING;
   /** The expected size of the next snapshot: the size of the last one that was written, or measured in a dry run. */
   #expectedBytes: number;
-  /** The oldest revision in history when `#expectedBytes` was set. A later compaction makes that size outdated. */
+  /**
+   * The oldest readable revision at the time when `#expectedBytes` was set. If history has been compacted beyond this
+   * revision since, `#expectedBytes` is outdated.
+   */
   #floorKnown: Revision;
   /** The number of rows in the state when the last snapshot was made or measured. */
   #rowsKnown = 0;
@@ -157,8 +160,8 @@ export class SnapshotMaker {
     const isWanted = store.hasLost || isWaitedFor(machine.appliedIndex) || makesRoom === 'yes';
     const isDue = isWanted || this.#isLogLong;
     if (!isDue && makesRoom === 'no') return;
-    // A dry run ignores the backoff of failed snapshots, so that deleting keys frees space soon even after the disk has
-    // been full for a long time.
+    // The backoff after a failed snapshot blocks only writing, not a dry run that measures the size. So deleting keys
+    // frees space soon, even if the disk has been full for a long time.
     const mayWrite = this.#mayFail;
     const mayBegin = mayWrite || makesRoom === 'perhaps';
     if (this.#making !== null || this.#halted || !mayBegin) return;
@@ -215,15 +218,15 @@ export class SnapshotMaker {
   }
 
   /**
-   * Whether a new snapshot would free space while disk space is low. 'perhaps' means that history was compacted, so the
-   * state may have shrunk and a dry run must measure it first. This check is needed because deleted keys still occupy
-   * the log and the last snapshot, and on a full disk the log does not grow enough to trigger a regular snapshot.
+   * Whether a new snapshot would free space while disk space is low. Deleted keys still occupy the log and the last
+   * snapshot, and on a full disk the log does not grow enough to trigger a regular snapshot. Returns 'perhaps' if
+   * history has been compacted: the state may have shrunk, but a dry run must measure its size first.
    */
   #makesRoom(): 'no' | 'perhaps' | 'yes' {
     const { machine, isShort, clock } = this.#options;
     const { heldBytes } = this;
     if (heldBytes < WORTHWHILE_BYTES || !isShort()) return 'no';
-    // Measure again without waiting if the state has shrunk to half of its rows.
+    // Skip the pause between two size measurements if the state has lost at least half of its rows.
     const isTimeToMeasure = clock.now() >= this.#measureAt || this.#rows <= this.#rowsKnown / 2;
     if (this.#floorKnown < machine.history.floor && isTimeToMeasure) return 'perhaps';
     const savedBytes = heldBytes - this.#expectedBytes;
@@ -279,10 +282,10 @@ export class SnapshotMaker {
     makingPace.sent(next.value.length);
     const rest = (task: () => void): Cancel => clock.schedule(this.#restMs(making), task);
     if (making.writer === null) {
-      // A snapshot that is already too large need not be measured to its end.
+      // This dry run only measures the snapshot's size. Stop early once the size exceeds the available space.
       return making.bytes > making.roomBytes ? this.#measured(making) : this.#goOnAfter(making, rest);
     }
-    // The snapshot may be larger than expected, and other programs use the disk too.
+    // Check both limits: the snapshot may outgrow the space allowed at its start, and other programs may fill the disk.
     const isTooLarge = making.bytes > making.roomBytes || next.value.length > this.#roomBytes;
     if (isTooLarge) return this.#giveUp(making);
     making.writer.write(next.value, (error) => {

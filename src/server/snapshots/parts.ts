@@ -10,7 +10,10 @@ import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import { PARTS_MAX, TransferWindow } from './transfer-window.ts';
 
 export const PARTS_IN_CHUNK = 4;
-/** The most parts that are requested but not on disk yet: those in transit, and a chunk that is being written. */
+/**
+ * The most parts that may be requested but not yet on disk. This allows for the parts in transit, plus the parts of one
+ * chunk that is being written.
+ */
 const AHEAD_MAX = PARTS_MAX + PARTS_IN_CHUNK;
 
 export function partsOf({ bytes }: SnapshotManifest, chunkBytes: number): number {

@@ -27,8 +27,8 @@ export function stateOptions(settings: NodeSettings, host: NodeHost): StateOptio
 const NOWHERE: Position = { index: 0, term: 0 };
 
 /**
- * Loads the newest undamaged snapshot. The log is normally kept back to the older of two snapshots, so a damaged newest
- * snapshot only makes the start slower.
+ * Loads the newest undamaged snapshot. A node normally keeps two snapshots and the log since the older one. So if the
+ * newest snapshot is damaged, the node can still start; it only has more log to replay.
  */
 export async function restoreState(
   store: SnapshotStore,

@@ -31,7 +31,10 @@ export interface RetentionOptions {
 export class Retention {
   readonly #options: RetentionOptions;
   #keepingNewest = false;
-  /** The id of the last snapshot that was verified before all older snapshots were deleted; null if there is none. */
+  /**
+   * The id of the snapshot that was last verified and then kept as the only one, with all older snapshots deleted; null
+   * if that has not happened.
+   */
   #onlyOne: string | null = null;
   #halted = false;
 

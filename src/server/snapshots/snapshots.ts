@@ -140,7 +140,7 @@ export class Snapshots {
     if (!this.#isDistrusted) this.#fetcher.lacks(leader);
   }
 
-  /** Replaces a damaged log with a snapshot of the current state, and requests that snapshot first if there is none. */
+  /** Replaces a damaged log with a snapshot of the current state. If no such snapshot exists yet, one is made first. */
   replaceLog(): void {
     const { store, machine } = this.#options;
     const isThere = (store.manifests[0]?.last.index ?? 0) >= machine.appliedIndex;

@@ -92,8 +92,8 @@ export class SnapshotSource {
     const manifests = trusted.filter(({ last }) => last.index >= least);
     const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => isOfSameEntry(each, id));
     const manifest = manifests.find(isBegun) ?? manifests[0] ?? null;
-    // Let the peer wait for a new snapshot only if all existing snapshots are trusted. If one may contain a wrong
-    // state, a newer snapshot may too.
+    // Let the peer wait for a new snapshot only if all existing snapshots are trusted. An untrusted snapshot may
+    // contain a wrong state, and a new snapshot would inherit that state.
     const mayCome = trusted.length === store.manifests.length;
     if (manifest === null && mayCome) {
       explain?.({ about: 'snapshots', peer }, `the peer waits for a snapshot that contains entry ${least}`);

@@ -11,7 +11,7 @@ import type { Millis } from '../../raft/contract/types.ts';
 /** The smallest window: while one part is in flight, the sender reads and sends the next. */
 const PARTS_MIN = 2;
 export const PARTS_MAX = 16;
-/** If a part is queued for longer than this, the window is halved. It is half the default heartbeat interval. */
+/** The window is halved if a part's queueing delay exceeds this limit, which is half the default heartbeat interval. */
 const BEHIND_OTHERS_MS_MAX = 25;
 
 export class TransferWindow {

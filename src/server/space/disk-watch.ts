@@ -69,7 +69,9 @@ export class DiskWatch {
     return this.#freeBytes;
   }
 
-  /** What the node needs before it can start; null if it does not wait for disk space. */
+  /**
+   * Describes the free disk space that the node needs before it can start; null if the node is not waiting for space.
+   */
   get waitingFor(): string | null {
     return this.#onRoom === null ? null : this.#startsWith;
   }
@@ -108,7 +110,7 @@ export class DiskWatch {
   #looked(freeBytes: number | null): void {
     if (this.#stopped) return;
     this.#cancelLook = this.#machine.clock.schedule(LOOK_EVERY_MS, this.#look);
-    // If the free space is unknown for a moment, the last value stays valid.
+    // If this check could not determine the free space, keep the previous value.
     if (freeBytes === null) return;
     this.#freeBytes = freeBytes;
     this.#judge(freeBytes);

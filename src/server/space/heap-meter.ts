@@ -1,6 +1,6 @@
 /**
- * Measures how full the heap of this process is. Half of the used memory may be garbage, so what counts is what
- * remained after the last full collection. A full collection can be requested; V8 then does it in small steps.
+ * Measures how full the heap of this process is. Half of the used heap may be garbage, so the measure is the size that
+ * survived the last full garbage collection. The caller can request a full collection, which V8 runs incrementally.
  */
 import { totalmem } from 'node:os';
 import { PerformanceObserver, constants } from 'node:perf_hooks';
@@ -8,8 +8,8 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { HeapMeter, Survived } from '../contract/host.ts';
 
 /**
- * The share of the machine's or container's memory that the heap may use. V8's own limit is not enough, because V8
- * respects a container's limit only from 512 MiB on.
+ * The share of the machine's or container's memory that the heap may use. V8's own heap limit is not sufficient,
+ * because V8 ignores container limits below 512 MiB.
  */
 const HEAP_SHARE = 1 / 2;
 /**

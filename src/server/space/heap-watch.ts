@@ -15,8 +15,8 @@ import type { LoopEvent } from '../contract/loop-io.ts';
 /** The interval between heap checks. It is short, because a heap of 256 MiB can fill up within seconds. */
 export const LOOK_EVERY_MS = 250;
 /**
- * The interval between heap checks while the heap is nearly at the shortage threshold. It is very short, because writes
- * could quickly use up the rest of a small heap.
+ * The interval between heap checks while heap usage is close to the level at which the node reports a shortage. The
+ * interval is very short, because writes could quickly use up the rest of a small heap.
  */
 const LOOK_CLOSELY_MS = 25;
 /**
@@ -47,7 +47,10 @@ export class HeapWatch {
   readonly #log: Logger;
   readonly #post: (event: LoopEvent) => void;
   #isShort = false;
-  /** The count of full garbage collections at the time when one was requested; null if no request is pending. */
+  /**
+   * While a requested full garbage collection is pending: the number of full collections that had run before the
+   * request. Otherwise null.
+   */
   #awaitedSince: number | null = null;
   #looksSinceCollected = 0;
   #cancelLook: Cancel = () => {};
@@ -76,8 +79,7 @@ export class HeapWatch {
   readonly #look = (): void => {
     this.start();
     this.#looksSinceCollected += 1;
-    // If the used heap is below the threshold even with its garbage, no collection is needed to know that there is
-    // room.
+    // Skip the garbage collection if heap usage, garbage included, is below the shortage threshold.
     if (!this.#isShort && this.#heap.usedBytes() < SHORT_SHARE * this.#heap.limitBytes) return;
     const { bytes, collections } = this.#heap.survived();
     if (this.#awaitedSince === null) {

@@ -64,7 +64,9 @@ export class SpaceKeeper {
   readonly #ports: Pick<LoopPorts, 'toPeer'>;
   /** The resources (disk, memory) that this node is short of. */
   readonly #own = new Set<Resource>();
-  /** Nodes that have reported a shortage, and the connection on which they did. */
+  /**
+   * The peers that have reported a shortage of disk space or memory, each with the connection that carried its report.
+   */
   readonly #shortPeers = new Map<MemberId, ShortPeer>();
   /** The disconnected voters, each with the time at which it was first found disconnected. */
   readonly #goneSince = new Map<MemberId, Millis>();
@@ -92,17 +94,20 @@ export class SpaceKeeper {
     return [...peers, ...(this.#own.has(resource) ? [this.#view.self] : [])].toSorted();
   }
 
-  /** Why writes that increase the amount of data are refused if this node leads; null if they are not. */
+  /**
+   * The reason why this node, as leader, would refuse writes that increase the amount of data; null if it would accept
+   * them.
+   */
   get refusal(): string | null {
     return this.#refusal;
   }
 
-  /** Whether the other nodes are a majority without this one and have enough space. */
+  /** Whether the other nodes that are connected and have enough space form a majority without this node. */
   get othersSuffice(): boolean {
     return quorumMin(this.#raft.status().membership, (id) => (this.#isFit(id) ? 1 : 0)) === 1;
   }
 
-  /** Whether the peer is connected, so that it could store entries if it had space. */
+  /** Whether the peer is connected to this node. */
   #takesPart(id: MemberId): boolean {
     return this.#view.linkTo(id) !== null;
   }
@@ -138,9 +143,9 @@ export class SpaceKeeper {
   }
 
   readonly #isThere = (key: Bytes): boolean => {
-    // While a long write such as a range deletion is being applied, assume that the key exists, which allows the
-    // increment. A lookup would have to wait for the whole deletion, and the deletion frees more than an increment
-    // needs.
+    // While a long write such as a range deletion is being applied, a key lookup would have to wait for it. Assume
+    // instead that the key exists, so that an increment of the key is allowed. This is harmless, because the deletion
+    // frees more space than an increment needs.
     if (this.#machine.isUnfinished) return true;
     const found = this.#machine.query({ type: 'get', keys: [key] }, this.#limits);
     return found.type === 'get' && found.records[0] !== null;

@@ -1,4 +1,4 @@
-/** Every metric of a node, one row each. docs/metrics.md is generated from this table. The names do not change. */
+/** The table of all metrics of a node. docs/metrics.md is generated from it. Metric names must stay stable. */
 import type { TableUse } from '../../kv/tables/caller-shares.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type Family, histogramSamples, type Sample } from '../metrics/exposition.ts';
@@ -14,7 +14,7 @@ export interface MetricSources {
   readonly lastDrillAt: number;
   /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
   readonly lastBackupAt: number;
-  /** The number of warnings and errors in the log, by error code. */
+  /** The number of warnings and errors that the node has logged, by error code. */
   readonly problems: ReadonlyMap<string, number>;
   /** The number of audit records that were dropped because the audit file's disk was full or too slow. */
   readonly auditDropped: number;

@@ -15,8 +15,8 @@ export interface NodeStatus {
   readonly id: string;
   readonly version: string;
   /**
-   * The feature level of the cluster: the oldest version that can run in it (docs/storage.md); null until the node is a
-   * member.
+   * The cluster's feature level: the oldest Quorate version that can run in the cluster (docs/storage.md). null until
+   * this node is a member.
    */
   readonly level: string | null;
   /**
@@ -45,7 +45,7 @@ export interface NodeStatus {
   readonly logBaseIndex: number;
   readonly lastIndex: number;
   readonly durableIndex: number;
-  /** The commit index that the leader last reported, or else this node's own. */
+  /** The commit index that the leader last reported. If there is no such report, this node's own commit index. */
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** The last entry in this node's newest snapshot; 0 if there is none. */
@@ -58,7 +58,10 @@ export interface NodeStatus {
   readonly revision: number;
   readonly clusterTimeMs: number;
   readonly keyCount: number;
-  /** A hash of the state, equal on all nodes at the same applied index. Empty during an operation on many keys. */
+  /**
+   * A hash of the state, equal on all nodes at the same applied index. It is an empty string while an operation on many
+   * keys is partly applied.
+   */
   readonly digest: string;
   /** The results of comparing the state with other nodes, and of checking the disk. */
   readonly integrity: ComparisonStatus & ScrubStatus;
@@ -68,16 +71,15 @@ export interface NodeStatus {
   readonly reserveBytes: number;
   /** The members that are known to be short of disk space, including this node. */
   readonly shortOfSpace: readonly string[];
-  /**
-   * The heap of the node's process: what remained after the last full collection, and its limit; null if it is not
-   * watched.
-   */
+  /** The heap size after the last full garbage collection, and the heap limit; null if the heap is not monitored. */
   readonly heap: HeapStatus | null;
   /** The members that are known to be short of memory for more keys, including this node. */
   readonly shortOfMemory: readonly string[];
-  /** Writes that increase the amount of data are refused (NO_SPACE), because no majority has room for them. */
+  /** True if writes that increase the amount of data are refused (NO_SPACE), because no majority has space for them. */
   readonly refusesGrowth: boolean;
-  /** How many bytes of stored values, including history, are in memory and on disk, and how often each is read. */
+  /**
+   * The bytes of stored values (including history) in memory and on disk, and the number of reads from each location.
+   */
   readonly values: ValuesStatus;
   /** How full the tables of sessions, leases and fenced prefixes are; null while the node has no state machine. */
   readonly tables: TablesStatus | null;
@@ -97,7 +99,9 @@ export interface NodeStatus {
   readonly settings: Readonly<Record<string, string>>;
   /** The settings that differ between this node and another one, by name. */
   readonly settingsDiffer: readonly string[];
-  /** The node ids that two processes use at the same time, one of them with a copy of the other's data directory. */
+  /**
+   * The node ids that are in use by two processes at once. One process runs on a copy of the other's data directory.
+   */
   readonly contested: readonly string[];
   readonly insecure: boolean;
   /**
@@ -124,8 +128,8 @@ export interface NodeStatus {
 
 export interface ValuesStatus extends ValueStatus {
   /**
-   * The memory budget for stored values. `memoryBytes` exceeds it only while the disk is too full to take values. 0
-   * means that all values stay in memory.
+   * The memory budget for stored values; 0 means that all values stay in memory. Values beyond the budget are moved to
+   * disk, so `memoryBytes` exceeds the budget only while the disk is too full for them.
    */
   readonly budgetBytes: number;
 }

@@ -59,9 +59,10 @@ export function* partsOf(
 }
 
 /**
- * Caches encoded events, so that watches that get the same changes share one encoding. The cache key is the single
- * change, or the identity of the list of changes. Lists that need more than one part are not cached. The cache has a
- * size limit, because thousands of watched ranges may each select a different list.
+ * Caches encoded events, so that watches that get the same changes share one encoding. A single change is cached under
+ * its position in history. Several changes are cached under their array, compared by reference. Changes that need more
+ * than one message are not cached. The cache has a size limit, because thousands of watched ranges may each select
+ * different changes.
  */
 export class SharedParts {
   #keptBytes = 0;

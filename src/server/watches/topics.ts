@@ -73,7 +73,10 @@ export class Topics {
     }
   }
 
-  /** Yields the topics (watched ranges) that contain the key `text` but not the smaller key `previous`. */
+  /**
+   * Yields the topics (watched ranges) that contain the key `text`. Skips topics that also contain `previous`, the
+   * preceding key in sort order, because they were already yielded for an earlier key.
+   */
   *#around(text: string, previous: string | undefined): Generator<Topic> {
     yield* this.#index.at(text);
     let after: TextRange | null = previous === undefined ? null : { start: previous, end: null };

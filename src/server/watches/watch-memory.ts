@@ -1,6 +1,6 @@
 /**
- * Limits the memory for the watches of all clients. The number of watches alone is not enough, because ranges may have
- * long keys.
+ * Limits the memory for the watches of all clients. A limit on the number of watches would not be enough, because the
+ * keys of a watched range may be long.
  */
 import { type Caller, weightOf } from '../../kv/contract/caller.ts';
 import type { KeyRange } from '../../kv/contract/operation.ts';

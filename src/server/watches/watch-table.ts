@@ -2,7 +2,7 @@ import type { RequestId } from '../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { Watch } from './watch.ts';
 
-/** All watches, by connection and by the number that the client has chosen. */
+/** All watches, indexed by connection and then by the request id that the client chose for the watch. */
 export class WatchTable {
   readonly #watches = new Map<ConnectionId, Map<RequestId, Watch>>();
   #count = 0;
@@ -33,7 +33,7 @@ export class WatchTable {
     this.#count -= 1;
   }
 
-  /** Skips watches that are removed during the iteration. */
+  /** Yields the watches of a connection. Skips watches that are removed during the iteration. */
   *of(connection: ConnectionId): Generator<Watch> {
     yield* this.#watches.get(connection)?.values() ?? [];
   }

@@ -29,20 +29,20 @@ export interface Watch {
   readonly caller: Caller;
   readonly id: RequestId;
   readonly topic: Topic;
-  /** The size of the range in the request. */
+  /** The size in bytes of the range's start and end keys, as the client sent them. */
   readonly rangeBytes: number;
   readonly from: Revision;
   /** An idle watch gets a progress message after this long; 0 disables these messages. */
   readonly progressMs: Millis;
   /**
-   * Flow control: the bytes that may still be sent before the client grants more. Negative if the last message was
-   * larger than the remainder.
+   * Flow control: the bytes that may still be sent before the client grants more. Negative if the last message exceeded
+   * this allowance.
    */
   credit: number;
   at: ChangePlace | null;
   /**
-   * While a revision is read in pieces: the position of its last matching change so far. That change is held back until
-   * it is known whether more follow, because each message says whether it completes the revision.
+   * While a revision is read in pieces: the position of the latest matching change, which has not been sent yet. Each
+   * message must say whether it completes the revision, so this change waits until it is known whether more follow.
    */
   held: ChangePlace | null;
   /** True if the client has requested a progress message and has not got it yet. */

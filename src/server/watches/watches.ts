@@ -88,7 +88,10 @@ export class Watches {
   readonly #turnBytes = new TurnBytes(costs.BYTES_PER_TURN);
   /** The watches whose access rights are still to be rechecked after a change of the rules; null if there are none. */
   #unchecked: Iterator<Watch> | null = null;
-  /** True if all watches that are catching up are blocked by the memory limit for answers. `lookAgain` resets it. */
+  /**
+   * True if all watches that are catching up are blocked, because messages that clients have not read yet use too much
+   * memory. `lookAgain` resets it.
+   */
   #isHeldBack = false;
 
   constructor({ view, machine, ports, limits, denialOf = () => null }: WatchesParts) {
@@ -396,8 +399,8 @@ export class Watches {
   }
 
   /**
-   * Whether the watch has reached the end of history, but cannot join the up-to-date watches yet. Those still have
-   * unsent changes, which this watch would then get a second time.
+   * Whether the watch has reached the end of history, but cannot join the up-to-date watches yet. The up-to-date
+   * watches are still being sent changes that this watch already has, so it would get those changes twice.
    */
   #waitsForOthers({ at, held }: Watch): boolean {
     return this.#untold.isThere && held === null && at === this.#machine.changes.end;
@@ -452,7 +455,8 @@ export class Watches {
   #tellProgress(now: Millis): void {
     if (this.#untold.isThere) return;
     for (const watch of this.#asked) {
-      // Remove the watch even if it is blocked or behind. `#place` adds it again once it can be sent progress.
+      // Remove the watch from `#asked` even if it is blocked or behind and so gets no progress message now. `#place`
+      // adds it again once the message can be sent.
       this.#asked.delete(watch);
       if (watch.at === null && this.#mayHear(watch)) this.#tellProgressOf(watch, now);
     }

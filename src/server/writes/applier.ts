@@ -11,8 +11,8 @@ export interface ApplierOptions {
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
   /**
-   * The most work for applying entries in one event-loop turn, in steps of about 2 µs. Both the writes themselves and
-   * the deferred work in `StateMachine.advance` count.
+   * The work budget for applying entries in one event-loop turn, in steps of about 2 µs. It covers the writes
+   * themselves, and the work that long writes defer to `StateMachine.advance`.
    */
   readonly stepsPerTurn: number;
   readonly tap?: LoopTap;
@@ -68,16 +68,16 @@ export class Applier {
   readonly #options: ApplierOptions;
   #waiting: readonly Entry[] = [];
   #applied: Position;
-  /** The entry that was begun last; null once all of its replies are delivered. */
+  /** The entry that is being applied; null once all of its replies are delivered. */
   #begun: Begun | null = null;
-  /** True from the start of an entry until `ports.applied` has been called for it. */
+  /** True from when an entry begins to be applied until `ports.applied` has reported it as complete. */
   #isFresh = false;
   #bytes = 0;
   #replayMs = 0;
   #second: number;
   /**
-   * The cluster time in the last entry, in whole seconds. It is not taken from the state machine, whose clock may be
-   * wrong if its state is damaged.
+   * The cluster time of the current entry, in whole seconds. It is read from the entry and not from the state machine,
+   * because a corrupted state machine may have a wrong clock.
    */
   #stamped = 0;
 
@@ -120,7 +120,7 @@ export class Applier {
     if (entries.length > 0) this.#waiting = [...this.#waiting, ...entries];
   }
 
-  /** Applies new entries, after those that were left over from earlier calls. */
+  /** Applies committed entries within the work budget, beginning with those left over from earlier calls. */
   apply(entries: readonly Entry[]): void {
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
     let digest: { readonly at: Position; readonly digest: string } | null = null;

@@ -27,7 +27,7 @@ export interface FairQueueOptions<T> {
    * Until then, priority items of the same owner may wait behind them.
    */
   readonly isOver: (item: T) => boolean;
-  /** Whether the item must be taken together with the one before it, whatever its size. */
+  /** Whether `item` must be dequeued together with the preceding item `before`, even if that exceeds the byte limit. */
   readonly goesWith: (item: T, before: T) => boolean;
 }
 
@@ -189,7 +189,7 @@ export class FairQueue<T> {
     if (group.lines.size === 0) this.#groups.delete(group.caller);
   }
 
-  /** Moves a queue to the end of its group, because its first item has changed. */
+  /** Puts a queue last in its caller's round-robin order, and records that the queue has a new first item. */
   #standLast(line: Line<T>): void {
     line.group.turns.push(line);
     this.#changed.delete(line);

@@ -12,8 +12,8 @@ import type { WriteRequest } from '../contract/requests.ts';
 import { asForwardBatches, callerOf, forwardedBytes, type WritePathOptions } from './write-batches.ts';
 
 /**
- * The most bytes of forwarded writes that may be unanswered by one leader. It is a quarter of the backlog at which a
- * connection drops append messages (transport/peers/link-tuning.ts).
+ * The most bytes of forwarded writes that may await an answer from one leader. The limit is a quarter of the send
+ * backlog at which a connection starts to drop append messages (transport/peers/link-tuning.ts).
  */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
 

@@ -16,8 +16,8 @@ import type { Proposal } from './proposal.ts';
 /** In the fair queue, each key that a write affects counts as this many bytes. */
 const BYTES_PER_KEY = 1_024;
 /**
- * The most keys that count towards a write's cost in the fair queue. A higher cost is not needed: at this cost, other
- * clients are already served many times before the write.
+ * The most keys that count towards a write's cost in the fair queue. Counting more is unnecessary: a write with this
+ * cost already waits while other clients are served many times.
  */
 const COUNTED_KEYS_MAX = 4_096;
 /** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */
@@ -53,7 +53,7 @@ function hasRange(step: Operation | TxnStep): boolean {
 export class LongWrites {
   readonly #machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'keysOf'>;
   readonly #view: LeaderView;
-  /** The position of the last entry that this leader has appended with a write that affects many keys. */
+  /** The log position of the last long write (a write that affects many keys) that this leader has appended. */
   #last: Position = { term: 0, index: 0 };
 
   constructor(machine: Pick<StateMachine, 'appliedIndex' | 'isUnfinished' | 'keysOf'>, view: LeaderView) {

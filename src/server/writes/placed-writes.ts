@@ -27,21 +27,23 @@ interface Place {
 export interface PlacedWritesOwner {
   answered(request: WriteRequest, term: Term, reply: Reply): void;
   /**
-   * Called with writes whose entries can never be committed, so that they may be proposed again. Also called, even with
-   * an empty list, when the first entry of a term is applied, which decides all writes of earlier terms.
+   * Called with writes whose entries can never be committed, so that they may be proposed again. It is always called
+   * when the first entry of a term is applied, even with an empty list, because that entry decides the outcome of all
+   * writes from earlier terms.
    */
   lost(requests: readonly WriteRequest[]): void;
   /** Called for a write whose position was reported only after its entry had begun to be applied. Its reply is lost. */
   missed(request: WriteRequest): void;
-  /** Called for writes that are missing from the applied entry in which the leader `by` had reported them. */
+  /** Called when the leader `by` reported these writes as part of an entry, but the applied entry lacks them. */
   misplaced(requests: readonly WriteRequest[], by: MemberId): void;
 }
 
 export class PlacedWrites {
   readonly #owner: PlacedWritesOwner;
   /**
-   * The waiting writes by log index. Each index usually has one `Place` (a group of writes) per term. If a faulty peer
-   * reports a position in a term that this node led, this node's own group comes first and takes precedence.
+   * The waiting writes by log index. At each index, writes are grouped by term and by the leader that reported their
+   * position. A faulty peer may report a position in a term that this node led. This node's own group is therefore
+   * stored first, and takes precedence.
    */
   readonly #places = new SequenceMap<Place[]>();
   /** A lower bound for the terms of all waiting writes. */
@@ -52,8 +54,8 @@ export class PlacedWrites {
   #begun: Position = { index: 0, term: 0 };
   #waiters: Waiters | null = null;
   /**
-   * The number of writes to add before the next sweep for timed-out writes. Without the sweep, they would pile up on a
-   * node that is far behind and applies nothing for a long time.
+   * How many more writes may be added before the next sweep for timed-out writes. Without the sweep, timed-out writes
+   * would pile up on a node that is far behind and applies nothing for a long time.
    */
   #untilLook = LOOK_THROUGH_MIN;
 
@@ -101,7 +103,7 @@ export class PlacedWrites {
     this.#waiters = this.#places.get(index)?.find((place) => place.term === term)?.waiters ?? null;
   }
 
-  /** Whether a client of this node waits for this request of the current entry. */
+  /** Whether a client of this node waits for the reply to request number `ordinal` of the entry being applied. */
   isAwaited(ordinal: number): boolean {
     return this.#waiters?.get(ordinal)?.settled === false;
   }

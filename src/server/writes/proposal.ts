@@ -18,11 +18,11 @@ export type Origin =
   | { readonly type: 'peer'; readonly batch: InboundBatch; readonly slot: number }
   /**
    * An operation that the leader creates itself. It is dropped when leadership ends, because the next leader creates
-   * its own. `placed` gets its index, or null if it was not added to the log.
+   * such operations anew. The callback `placed` gets the log index, or null if the operation was not appended.
    */
   | { readonly type: 'own'; readonly placed: (index: LogIndex | null) => void };
 
-/** The forwarded requests of another node. They are answered in one message when each has its result. */
+/** A batch of writes that another node has forwarded. The batch is answered in one message, once all have results. */
 export interface InboundBatch {
   readonly peer: MemberId;
   /** The number of the connection on which the batch arrived (`LeaderView.linkTo`). It is answered only on that one. */

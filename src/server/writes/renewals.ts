@@ -1,6 +1,6 @@
 /**
- * Collects renewals of leases and sessions, so that at most one entry every 50 ms contains them, whatever the number of
- * clients.
+ * Batches renewals of leases and sessions. However many clients there are, renewals cause at most one log entry every
+ * 50 ms.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import { isRenewal } from '../../wire/operations/write-priority.ts';

@@ -22,16 +22,16 @@ export function goesAhead(proposal: Proposal): boolean {
 }
 
 /**
- * Returns the caller (client identity) under which the fair queue files the request. Returns null for the nodes' own
- * operations and for lease and session renewals, so that these never wait behind a caller's other writes.
+ * Returns the caller (client identity) whose share of the fair queue the request uses. Returns null for the nodes' own
+ * operations and for lease and session renewals, so that they never wait behind a caller's other writes.
  */
 export function callerOf({ caller, operation }: EncodedRequest): Caller | null {
   return caller === 'node' || isRenewal(operation) ? null : caller;
 }
 
 /**
- * Returns the source within which writes must stay in order: the client's connection, or the peer that forwarded the
- * write. null for the leader's own operations.
+ * Returns the sender of a write: the client's connection, the peer that forwarded the write, or null for the leader's
+ * own operations. Writes from the same sender must stay in order.
  */
 export function ownerOf({ origin }: Proposal): ConnectionId | MemberId | null {
   switch (origin.type) {

@@ -140,7 +140,9 @@ export class WritePath {
     return this.placed.hasOlderThan(this.#view.term);
   }
 
-  /** Proposes an operation of this leader itself. It has no client, and is not repeated. */
+  /**
+   * Proposes an operation that the leader creates itself. No client waits for the operation, and it is never retried.
+   */
   proposeOwn(operation: Operation, placed: (index: LogIndex | null) => void = () => {}): void {
     const encoded = batches.ownRequest(operation);
     if (isExpiry(encoded.operation)) this.#proposals.pushAll(this.#renewals.takeAll());
