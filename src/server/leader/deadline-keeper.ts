@@ -94,8 +94,8 @@ export class DeadlineKeeper {
     if (term === null) return;
     const { appliedIndex, isUnfinished } = this.#machine;
     if (isUnfinished) {
-      // Postpone the expiry check while a long entry is being applied. Also advance the check's due time, so that the
-      // check is not skipped as late afterwards. Skipping is unnecessary, because the node keeps reading renewals.
+      // Postpone the expiry check while a long entry is being applied. Move its due time too, because a late check
+      // is skipped to give unread lease renewals time. Here that is not needed: the node keeps reading its sockets.
       this.#lookAt = Math.max(this.#lookAt, now);
       return;
     }

@@ -25,8 +25,8 @@ import { chunksOf } from './chunks.ts';
 /** The shortest pause between two chunks of 256 KiB, so that other work can run. */
 const REST_MS = 4;
 /**
- * Between two snapshots, the log must grow by at least this many times the size of the last snapshot. This limits the
- * bytes written for snapshots to half of those written for the log.
+ * The log's size triggers a snapshot only after the log has grown by this many times the size of the last snapshot. So
+ * these snapshots write at most half as many bytes as the log. The same factor applies to replay time versus load time.
  */
 const LOG_FOR_STATE = 2;
 /**
