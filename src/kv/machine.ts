@@ -43,8 +43,8 @@ import type { ValueStatus } from './rows/value-blocks.ts';
  */
 const NO_TERM = 0;
 /**
- * `cleanUp` has two jobs: it frees history events, and it looks for values to move out of sparse blocks. It examines
- * this many values for each event that it may free, so that both jobs take about equally long.
+ * Balances the two jobs of `cleanUp`: freeing history events and defragmenting value storage. For each event that
+ * `cleanUp` may free, defragmentation may examine this many values. Both jobs then take about equally long.
  */
 const LOOKS_PER_EVENT = 10;
 

@@ -74,9 +74,9 @@ export interface StateMachine {
   advance(stepsMax: number): number;
 
   /**
-   * Estimates how many keys the operation would delete, compare or scan if it ran now. Only ranges and revoked leases
-   * count, so an operation on single keys gives 0. For a transaction, the larger branch counts. Unlike most reads, this
-   * does not first finish a partly executed entry.
+   * Estimates how many keys the operation would delete, compare or scan if it ran now. Only keys in ranges and keys of
+   * a revoked lease are counted, so the result is 0 for an operation on single keys. For a transaction, the branch with
+   * more keys is counted. Unlike most reads, this method does not first finish a partly executed log entry.
    */
   keysOf(operation: Operation): number;
 

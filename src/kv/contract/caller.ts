@@ -26,7 +26,7 @@ export function weightOf(weights: CallerWeights | undefined, caller: Caller): nu
 /**
  * Whether the client identity `caller` may use something, such as a session, that `owner` created. A node may act for
  * any owner. All clients that are identified only by IP address count as one owner, because a client's address may
- * change while it runs. So only an unguessable id protects what such a client creates.
+ * change while it runs. So any such client can use another's session if it can guess the session's id.
  */
 export function isSameOwner(caller: Caller, owner: Caller): boolean {
   return caller === owner || caller === 'node' || (isAddress(caller) && isAddress(owner));

@@ -27,8 +27,8 @@ export interface Fence {
 export interface FencedPrefix {
   readonly prefix: Bytes;
   /**
-   * Identifies the lock that guards `prefix`, by the key prefix of the lock's wait queue. `line` and `prefix` must not
-   * overlap (neither may start with the other). Otherwise a client could need the lock in order to queue for it.
+   * The key prefix of the wait queue of the lock that guards `prefix`. Neither `line` nor `prefix` may start with the
+   * other. If they overlapped, joining the queue could itself be a fenced write, which only the lock's holder may make.
    */
   readonly line: Bytes;
 }

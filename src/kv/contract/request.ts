@@ -19,7 +19,7 @@ export interface Request {
    * @default false
    */
   readonly isConfined?: boolean;
-  /** The client's quota weight. With weight n, it gets n times the usual share (`CallerWeights`). @default 1 */
+  /** The client's quota weight. A client with weight n gets n times the usual quota (`CallerWeights`). @default 1 */
   readonly weight?: number;
   readonly operation: Operation;
 }

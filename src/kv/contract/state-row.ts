@@ -16,8 +16,9 @@ export interface ScalarsRow {
 }
 
 /**
- * The snapshot row types of each table. If you add a table to `Tables`, the compiler requires an entry here. It then
- * also requires the capture, the restore and the codec in `wire` to handle the new rows.
+ * The snapshot row types of each table. If you add a table to `Tables`, the compiler requires an entry here. The
+ * compiler then also makes you handle the new rows in `capture.ts`, in `restore.ts` and in the snapshot codec in
+ * `wire`.
  */
 export interface TableRows {
   readonly leases: {

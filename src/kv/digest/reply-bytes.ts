@@ -35,8 +35,8 @@ export class ReplyBytes {
   #room = new Uint8Array(this.#view.buffer);
   #length = 0;
   /**
-   * Cache of sorted and encoded field names, keyed by an object's list of names. Replies have few object shapes, and
-   * one reply may have a hundred thousand records of one shape.
+   * Cache of sorted and encoded field names, keyed by an object's list of field names. The cache pays off because one
+   * reply may contain a hundred thousand records that all have the same fields.
    */
   readonly #fields = new Map<string, readonly Field[]>();
 

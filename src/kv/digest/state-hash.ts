@@ -1,6 +1,7 @@
 /**
- * Defines what is hashed for the digest of the state. Each kind of row has its own seed, so that equal bytes of
- * different kinds hash differently. All nodes must use the same layout, so a change needs a new format number.
+ * Defines what is hashed for the digest of the state. Each kind of row has its own hash seed, so that a lease and a
+ * session, for example, hash differently even if their bytes are equal. All nodes must hash the same way, so any change
+ * here must increase `STATE_DIGEST_FORMAT`.
  */
 import type { Caller } from '../contract/caller.ts';
 import { type Lanes, Murmur128, writeLanes } from './murmur128.ts';

@@ -60,7 +60,7 @@ export class Progress {
     return this.#isConfined;
   }
 
-  /** The current client's quota weight. With weight n, it gets n times the usual share (`CallerWeights`). */
+  /** The current client's quota weight. A client with weight n gets n times the usual quota (`CallerWeights`). */
   get weight(): number {
     return this.#weight;
   }
@@ -114,7 +114,7 @@ export class Progress {
     return rest;
   }
 
-  /** Makes the following changes use a new revision, although they belong to the same operation. */
+  /** Starts a new revision within the current operation: the next change of a record increments the revision again. */
   beginChange(): void {
     this.#changed = false;
   }

@@ -101,8 +101,8 @@ export class FenceTable {
   }
 
   /**
-   * Returns the lock whose fencing token a write to the key `text` needs; null if the key is not fenced. A lock is
-   * identified by its line, the key prefix of its wait queue. If several fenced prefixes match, the longest applies.
+   * Returns the lock that guards the key `text`, as the key prefix of the lock's wait queue; null if the key is not
+   * fenced. A write to the key needs that lock's fencing token. If several fenced prefixes match, the longest applies.
    */
   lineOver(text: string): string | null {
     for (const { line } of this.#over(text)) return line;
@@ -110,8 +110,8 @@ export class FenceTable {
   }
 
   /**
-   * Returns the locks whose fencing tokens a delete of this range needs. A lock is identified by its line, the key
-   * prefix of its wait queue.
+   * Returns the locks that guard any part of the range, each as the key prefix of its wait queue. Deleting the range
+   * requires their fencing tokens.
    */
   linesIn(range: TextRange): ReadonlySet<string> {
     const lines = new Set<string>();

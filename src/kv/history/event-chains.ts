@@ -27,9 +27,9 @@ export class EventChains implements EventListener {
    */
   readonly #leadsTo: Uint32Array;
   /**
-   * Records later changes of the indexed keys. At a key's last indexed event, this array holds the key's next event,
-   * which was appended after the index was created. That event is stored as its offset from `#boundary`, plus one. 0
-   * means that the key has not changed since.
+   * Links each key's last indexed event to the key's next event, if one was appended after the index was created. The
+   * array is indexed by the old event's offset from `#start`. A value is the new event's offset from `#boundary`, plus
+   * one; 0 means that the key has not changed again.
    */
   readonly #then: Uint32Array;
 
@@ -53,7 +53,7 @@ export class EventChains implements EventListener {
         this.#leadsTo[at] = at;
         continue;
       }
-      // Append this event to its key's circular list: it takes over the previous event's link to the first event.
+      // Append this event to the circular list of its key's events. It is now the last, so it links back to the first.
       this.#leadsTo[at] = this.#from(previous);
       this.#leadsTo[previous] = at;
     }

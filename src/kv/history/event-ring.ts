@@ -207,8 +207,8 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Returns a key's earliest event whose number is at least `boundary`. The search starts at `last`, a later event of
-   * that key, and walks backwards.
+   * Walks backwards through the events of one key, starting at the event `last`. Returns the key's earliest event whose
+   * number is at least `boundary`.
    */
   earliest(last: EventNumber, boundary: EventNumber): EventNumber {
     let number = last;
@@ -246,8 +246,9 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Removes the newest event during a rollback. The caller must already have undone the event's change, so the value
-   * that the event saved is not released here. The caller must also reset the running hash `total` after the rollback.
+   * Removes the newest event during a rollback. The caller must first undo the event's change. That returns the saved
+   * old value to its record, so this method does not release the value. After the rollback, the caller must also reset
+   * the running hash `total`.
    */
   takeBack(): void {
     invariant(this.#front < this.#next, 'only what is there is taken back');

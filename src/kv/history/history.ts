@@ -54,7 +54,7 @@ export class History {
   readonly #goneOrder = new OrderedKeys();
   readonly #totalAtFloor = new SetDigest();
   #floor: Revision = NO_FLOOR;
-  /** The first event that a snapshot in progress still needs, so `cleanUp` stops there; null without a snapshot. */
+  /** The oldest event that the snapshot in progress needs, which `cleanUp` must keep; null if there is no snapshot. */
   #heldFrom: EventNumber | null = null;
 
   /** `keySeed` seeds the hash table of deleted keys (see `StateMemory`). */
@@ -69,7 +69,7 @@ export class History {
     return this.#floor;
   }
 
-  /** A hash of all events after the oldest readable revision. It also depends on their order within a revision. */
+  /** An order-sensitive hash of all history events after the oldest readable revision. */
   get digest(): SetDigest {
     const digest = new SetDigest();
     digest.add(this.events.total);
@@ -78,8 +78,9 @@ export class History {
   }
 
   /**
-   * Returns the running hash of all events up to and including the oldest readable revision. The value saved by
-   * `compact` is not always enough: compaction may name the next revision, whose events are appended afterwards.
+   * Returns the running hash of all events up to and including the oldest readable revision. `compact` saves this hash
+   * in `#totalAtFloor`, but the saved hash can be out of date: history may be compacted to the current revision plus
+   * one, and that revision's events are appended later. So the hash is read from the events, unless they were freed.
    */
   #throughFloor(): Lanes {
     const last = this.events.firstAfter(this.#floor) - 1;
@@ -93,9 +94,9 @@ export class History {
   }
 
   /**
-   * Returns at most `max` deleted keys of the range that a read of a past revision could still see, in key order or
-   * reversed. The index also lists keys that were compacted but not freed yet, and those are skipped. There may be a
-   * million of them, so the generator yields after each skipped key.
+   * Lists the deleted keys in the range that a read of a past revision could still see. Returns at most `max` keys, in
+   * ascending order or, with `reverse`, in descending order. Keys whose deletion was already compacted are skipped.
+   * There may be a million of those, so the generator yields after each skipped key.
    */
   *goneKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
     const found: string[] = [];

@@ -63,8 +63,8 @@ export function* performEntry(
     replies.push(reply);
     const rest = state.takeRest();
     if (rest !== null) yield* rest;
-    // Yield in proportion to the bytes that this request read from disk. That lets the server send those values before
-    // the next request reads more.
+    // Yield once for every `COPIED_BYTES_PER_STEP` bytes of values that this request read from disk. The server can
+    // then send these values to the client before the next request loads more of them into memory.
     for (let bytes = state.values.coldReadBytes - copiedBytes; bytes >= COPIED_BYTES_PER_STEP; ) {
       bytes -= COPIED_BYTES_PER_STEP;
       yield;
@@ -103,8 +103,8 @@ function perform(state: State, operation: Operation): Steps<Reply> {
 }
 
 /**
- * Checks the write's fencing token, then executes the put, delete or increment. If the put asks for the revision to be
- * appended to its key (`ticket`), the caller must already have done that with `numbered`.
+ * Checks the write's fencing token, then executes the put, delete or increment. A put with the `ticket` flag must first
+ * pass through `numbered`, which appends the revision to the put's key.
  */
 function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {
   const barrier = barrierTo(state, operation);
@@ -144,8 +144,8 @@ function put(
 }
 
 /**
- * Reads a key's current record in order to check a write's conditions. The value is read only if `withValue` is set,
- * because conditions do not need the value and it may be on disk.
+ * Reads a key's current record in order to check a write's conditions. Conditions do not need the value, which may be
+ * on disk, so set `withValue` only if the reply must include the previous value.
  */
 function currentOf({ tables, wanted }: State, row: Row, key: Bytes, withValue: boolean): KvRecord {
   return tables.records.read(row, key, withValue ? wanted : 'nothing');

@@ -97,8 +97,9 @@ export class ChangeLog {
   }
 
   /**
-   * Returns the changes at the history positions `places`. If `places` contains a change of a key, it must also contain
-   * every later change of that key before the position `boundary`.
+   * Returns the changes at the history positions `places`. Once `places` lists a change of a key, it must also list all
+   * later changes of that key before the position `boundary`. The reason is that the record after a change is read from
+   * the key's next change.
    */
   read(places: readonly ChangePlace[], boundary: ChangePlace): Change[] {
     const laterOf = new Map<string, EventNumber>();
@@ -128,7 +129,7 @@ class KeyChange implements Change {
   readonly #history: History;
   /** The key's next event after this change; null if none existed when this object was created. */
   readonly #later: EventNumber | null;
-  /** Looks up the key's next event, which may have been appended after this object was created. */
+  /** Looks up the key's next history event when called, so it also finds an event that is newer than this object. */
   readonly #firstLater: () => EventNumber | null;
 
   constructor(

@@ -21,8 +21,8 @@ import type { Steps } from '../entry/unfinished-entry.ts';
 import type { ValueWanted } from '../rows/value-blocks.ts';
 
 /**
- * A scan at a past revision may examine this many keys for each record that fits in a page. It needs the extra keys
- * because many of them may not have existed at that revision.
+ * A scan at a past revision may examine this many keys per record that a page can hold. The scan must examine
+ * more keys than it returns, because many keys may not have existed at that revision.
  */
 const LOOKS_PER_RECORD = 4;
 

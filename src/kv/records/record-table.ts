@@ -47,7 +47,7 @@ export class RecordTable {
   readonly #hasher = new RecordHasher();
   /** Defragments value storage: moves the values of current records and of history out of mostly empty blocks. */
   readonly packing: ValuePacking;
-  /** Number of keys whose deletion `removeKeys` has scheduled, but which are still in `#order`. */
+  /** Number of keys that `removeKeys` has scheduled for deletion but not deleted yet. */
   #leaving = 0;
 
   constructor({ history, leases, values, keySeed }: RecordTableParts) {
@@ -207,8 +207,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns an iterator that deletes the keys in key order, one per step. All the keys must exist. `size` stops
-   * counting them immediately, before the iterator runs.
+   * Returns an iterator that deletes the keys in key order, one per step. All the keys must exist. The table's `size`
+   * drops by the number of keys immediately, even before the iterator runs.
    */
   removeKeys(texts: ReadonlySet<string>, revision: Revision): Iterable<unknown> {
     this.#leaving += texts.size;

@@ -37,7 +37,7 @@ interface Page {
   readonly fields: DataView;
   readonly blocks: Uint32Array;
   readonly texts: string[];
-  /** How many slots of this page were ever allocated. `released` lists the slots among them that are free again. */
+  /** Number of slots in this page that were ever allocated, including freed slots (listed in `released`). */
   given: number;
   readonly released: number[];
 }
@@ -47,7 +47,7 @@ const PAGE_ROWS = 1 << PAGE_BITS;
 
 export class RecordRows implements ValueOwners {
   readonly #values: ValueBlocks;
-  /** The pages by page number. A page that became empty is null; `#gone` lists such numbers for reuse. */
+  /** The pages, indexed by page number. A freed page leaves null here, and its number goes into `#gone` for reuse. */
   readonly #pages: (Page | null)[] = [];
   readonly #gone: number[] = [];
   /** Numbers of the pages with a free row. */

@@ -47,9 +47,9 @@ export interface ValueStatus {
 }
 
 /**
- * How much of a record's value a reply needs: the bytes, only the length, or nothing. `length` is used when no client
- * of this node waits for the reply, and avoids reading the value from disk. The length is still needed, because all
- * nodes must agree on whether the reply exceeds the size limit.
+ * How much of a record's value a reply needs: the bytes, only the length, or nothing. A node uses `length` if none of
+ * its own clients waits for the reply, which saves reading the value from disk. The node cannot skip the length too,
+ * because every node must reach the same decision on whether the reply exceeds the size limit.
  */
 export type ValueWanted = 'value' | 'length' | 'nothing';
 
@@ -57,22 +57,22 @@ const NOWHERE: ValuePlace = { block: NO_BLOCK, offset: 0 };
 const NOTHING: Bytes = new Uint8Array(0);
 const NOT_COLD: ColdBlock = -1;
 /**
- * A value larger than this fraction of the block size gets its own block, unless it fits in the block that is being
- * filled. Starting a new shared block for such values would often leave blocks half empty.
+ * The threshold for large values, as a fraction of the block size. A large value that does not fit in the current block
+ * gets a block of its own. Otherwise the current block would often be closed while half empty.
  */
 const SHARED_PART = 1 / 4;
 /** If moving a block to disk fails for lack of space, retry after memory use has grown by this many blocks. */
 const BLOCKS_BETWEEN_TRIES = 64;
-/** Defragmentation tolerates this many blocks of extra wasted space, so that it does not run in a small store. */
+/** Wasted space, in blocks, that defragmentation always tolerates. It keeps a small store from being defragmented. */
 const BLOCKS_WASTED = 4;
 /**
- * Defragmentation pauses if it finds no value to move. It resumes when values amounting to this fraction of all stored
- * bytes have been released.
+ * Defragmentation pauses if it finds no value to move. It resumes once this fraction of the stored bytes has been
+ * released.
  */
 const GONE_SINCE_IN_VAIN = 1 / 8;
 /**
- * One in this many single-key reads from disk moves the value back into memory. So values that are read often soon end
- * up in memory.
+ * A value on disk is moved back into memory on one out of this many single-key disk reads. Frequently read values
+ * therefore soon end up in memory.
  */
 const ASKED_TO_COME_BACK = 8;
 
@@ -173,8 +173,8 @@ export class ValueBlocks {
   }
 
   /**
-   * Moves the oldest blocks to disk while memory use exceeds the budget. One call stops after moving twice
-   * `addedBytes`, so that a backlog left by a full disk is cleared gradually.
+   * Moves the oldest blocks to disk while memory use exceeds the budget. Memory use can be far above the budget after
+   * the disk was full. To catch up gradually, each call stops once it has moved twice `addedBytes`.
    */
   #makeRoom(addedBytes: number): void {
     const cold = this.#cold;

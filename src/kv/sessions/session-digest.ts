@@ -34,9 +34,9 @@ export interface ReplyFields extends Member {
 }
 
 /**
- * Limit for the number of sessions and replies that wait to be hashed. Each time the waiting lists double in length,
- * items that no longer exist are removed from them. If more than this many items remain, they are all hashed, which
- * takes a millisecond or two.
+ * Limit for the number of sessions and replies that wait to be hashed. The limit is checked whenever the backlog has
+ * doubled in length, after closed sessions and dropped replies are removed from it. A backlog above the limit is hashed
+ * all at once, which takes a millisecond or two.
  */
 const OPEN_MAX = 2_048;
 const OPEN_BYTES_MAX = 1 << 20;

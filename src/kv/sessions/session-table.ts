@@ -2,9 +2,11 @@
  * The table of client sessions, a part of the replicated state. A session stores each reply until the client
  * acknowledges it. The default limits are:
  *
- *   sessions                 10,000; a client may open one while it has fewer than are free (caller-shares.ts)
+ *   sessions                 10,000; a client may open another only while it owns fewer sessions than the table
+ *                            has free slots (caller-shares.ts)
  *   replies per session      sequence numbers up to 1,024 above the last acknowledged number
- *   bytes per session        1 MiB while its client stores fewer bytes than are free; otherwise 26 KiB
+ *   bytes per session        1 MiB; only 26 KiB once the client's sessions together use at least as many bytes as
+ *                            remain free for all sessions
  *   bytes of all sessions    256 MiB, plus those 26 KiB for each session: 510 MiB
  *
  * A full session refuses further requests before they are executed, except for its oldest unacknowledged request.
@@ -190,8 +192,8 @@ export class SessionTable {
     const row = this.#find(id);
     if (row === undefined || through <= row.acknowledgedThrough) return;
     this.captured.changes(row);
-    // Bound the loop even if `through` is far ahead: a session stores no reply more than `unacknowledgedMax` above its
-    // last acknowledged sequence number.
+    // Limit the loop to `unacknowledgedMax` iterations, even if `through` is far ahead. The session cannot have stored
+    // replies with higher sequence numbers.
     const last = Math.min(through, row.acknowledgedThrough + this.#limits.unacknowledgedMax);
     for (let sequence = row.acknowledgedThrough + 1; sequence <= last; sequence += 1) {
       this.#forget(row, sequence);

@@ -142,8 +142,9 @@ function resolve(state: SessionState, id: bigint, sequence: number): Reply {
   }
   const answered = session.answered.get(sequence);
   if (answered === undefined) {
-    // The request was not applied, so cancel it: a stored null reply makes the session refuse the request if it arrives
-    // later. The byte limits are not checked, because a null reply is small and will be acknowledged soon.
+    // The request was not applied, so cancel it by storing a null reply. The session then refuses the request if it
+    // arrives later. Check only the limit on sequence numbers, not the byte limits: a null reply is small, and the
+    // client will soon acknowledge it.
     if (!sessions.isWithin(id, sequence)) {
       return refuse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }

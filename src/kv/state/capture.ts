@@ -28,8 +28,8 @@ export interface StateCapture {
 }
 
 /**
- * Before `pages` can read more rows, it must finish any partly applied log entry. It runs this many steps of that entry
- * at a time, which takes about as long as producing one page of snapshot rows.
+ * Number of steps of a partly applied log entry that `pages` runs between two yields. `pages` must finish such an entry
+ * before it reads more snapshot rows. This many steps take about as long as producing one page of rows.
  */
 const STEPS_PER_PAGE = 256;
 

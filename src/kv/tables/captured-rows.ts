@@ -14,8 +14,8 @@ import { RowPage } from './row-page.ts';
 
 export interface Capturable {
   /**
-   * A snapshot's serial number. If it equals the number of the snapshot in progress, that snapshot skips this row: the
-   * row was either copied already, or added after the snapshot began.
+   * Marks the row as already handled by the snapshot with this serial number, so that the snapshot skips the row. The
+   * number is set when a snapshot reads or copies the row, and when the row is created.
    */
   capture: number;
 }
@@ -34,7 +34,8 @@ export class CapturedRows<Row extends Capturable, Told> {
   }
 
   /**
-   * The serial number of the latest snapshot. A new row must store it, so that a snapshot in progress skips the row.
+   * The serial number of the latest snapshot. Store it in the `capture` field of each new row, so that a snapshot in
+   * progress does not include rows that were added after it began.
    */
   get capture(): number {
     return this.#capture;

@@ -51,7 +51,8 @@ export class Deadlines {
       const id = this.first();
       const entry = this.#heap[0];
       if (id === null || entry === undefined || entry.deadlineMs > timeMs) break;
-      // Call `takes` only once per id: a deadline that was changed and then changed back is in the heap twice.
+      // Call `takes` only once per id. An id can come up twice: if its deadline was changed and then changed back, the
+      // heap has two valid entries for it.
       if (!found.has(id) && !takes(id)) break;
       found.set(id, entry);
       this.#pop();

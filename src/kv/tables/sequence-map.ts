@@ -17,8 +17,8 @@ const PLACES_MIN = 8;
 /** `EmptiedMaps` never shrinks a table below this number of slots (1 KiB). */
 const PLACES_KEPT = 64;
 /**
- * A table counts as oversized if it has more than this many slots per entry. 16 slots take 256 bytes, which is the
- * overhead that the session table charges for each stored reply.
+ * A map's table counts as oversized if it has more than this many slots per entry. The number is chosen so that the
+ * slots of one entry take at most 256 bytes, the overhead that a session's quota counts for each stored reply.
  */
 const PLACES_PER_ITEM_MAX = 16;
 const FREE = -1;
@@ -133,7 +133,7 @@ export class SequenceMap<T extends object> {
     this.#items[place] = item;
   }
 
-  /** Called when the map becomes empty. Halves the table if its peak load since it was last empty was below 25 %. */
+  /** Called when the map becomes empty. Halves the table if it stayed under 25 % full since it was last empty. */
   #rest(): void {
     const places = this.#numbers.length;
     if (places > PLACES_MIN && 4 * this.#sizeMax < places) this.#makePlaces(places / 2);
