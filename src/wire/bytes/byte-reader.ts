@@ -54,7 +54,7 @@ export class ByteReader {
 
   int64(): bigint {
     const at = this.#take(8);
-    // Skip creating a DataView for zero, the usual value: most requests have no session or lease.
+    // Fast path: return 0n without creating a DataView. Most session and lease ids in requests are 0 (none).
     if (at < 0 || (this.#uint32(at) === 0 && this.#uint32(at + 4) === 0)) return 0n;
     const { buffer, byteOffset } = this.#bytes;
     return new DataView(buffer, byteOffset + at).getBigInt64(0);

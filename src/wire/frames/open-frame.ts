@@ -7,7 +7,10 @@ import type { FrameLimits, Result } from './frame.ts';
 import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
 
-/** The size of a socket's receive buffers. A smaller frame is a view of such a buffer and is decoded in place. */
+/**
+ * The size of a socket's receive buffer, in bytes. Frames up to this size are decoded without copying their messages,
+ * because such a frame is only a view of a receive buffer.
+ */
 const SHARED_BYTES = 64 * 1024;
 /**
  * A message is copied out of a large frame if the frame is more than this many times as large as the message. The copy
@@ -27,8 +30,8 @@ export interface FramePart<T> {
 }
 
 /**
- * Estimates the cost of decoding the parts of a message that are decoded later, such as an encoded transaction. `bytes`
- * is the size of the message.
+ * Estimates the extra decoding cost of a message that contains nested encoded data, such as a transaction. `bytes` is
+ * the size of the message.
  */
 export type CostOf<T> = (message: T, bytes: number) => number;
 

@@ -30,8 +30,8 @@ function describe(wire: Wire): string {
 }
 
 /**
- * Returns the schema of an integer in [min, max]; both bounds must be safe integers. This code sends numbers above 2^32
- * as float64, and clients in other languages send them as int64 or uint64. All these forms are accepted.
+ * Returns the schema of an integer in [min, max]; both bounds must be safe integers. For numbers above 2^32 the decoder
+ * accepts float64, which this library sends, as well as int64 and uint64, which clients in other languages send.
  */
 export function integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): Shape<number> {
   return {

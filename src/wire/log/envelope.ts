@@ -63,8 +63,8 @@ const CONFINED = 0x8000_0000;
 export const ANY_SIZE = { keyBytesMax: Number.MAX_SAFE_INTEGER, valueBytesMax: Number.MAX_SAFE_INTEGER };
 
 /**
- * Returns an upper bound for the bytes that the request adds to a log entry. The bound includes the client's name,
- * although an entry stores each name only once.
+ * Returns an upper bound for the bytes that the request adds to a log entry. It is only a bound because it counts the
+ * client's name for every request, whereas an entry stores each name once.
  */
 export function requestBytes({ caller, operation }: EncodedRequest): number {
   return CALLER_HEADER_BYTES + caller.length + REQUEST_HEADER_BYTES + operation.length;

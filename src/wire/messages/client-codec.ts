@@ -161,8 +161,9 @@ export function openClientFrame(
 }
 
 /**
- * Typical encoded size of one comparison or step of a transaction, in bytes. It is used to estimate how many such items
- * a message has. Each item takes as long to decode and check as `TXN_ITEM_COST` MessagePack list elements.
+ * Typical encoded size of one transaction item (a comparison or a step), in bytes. A message's size divided by this
+ * number estimates its item count. `TXN_ITEM_COST` is the cost of decoding and checking one item, where decoding one
+ * MessagePack list element costs 1.
  */
 const TXN_ITEM_BYTES = 16;
 const TXN_ITEM_COST = 6;

@@ -69,7 +69,10 @@ function encodeOnce(slice: readonly Entry[]): Uint8Array {
 
 const rejected = record<Omit<AppendRejected, 'accepted'>>({ prevIndex: count, hint: position });
 
-/** The result of an append: the match index if it was accepted, otherwise the tuple [prevIndex, hint]. */
+/**
+ * The schema of a follower's answer to an append. Success is sent as the match index. A rejection is sent as the tuple
+ * [prevIndex, hint], where `hint` is the log position from which the leader should retry.
+ */
 const appendResult: Shape<AppendReply['result']> = {
   toWire: (result) => (result.accepted ? result.match : rejected.toWire(result)),
   read: (from) =>

@@ -19,9 +19,9 @@ export type PeerMessage =
   /** Sent before closing a connection, with the reason. */
   | { readonly type: 'refuse'; readonly code: ErrorCode; readonly message: string }
   /**
-   * A request to join the cluster. A node sends it instead of `hello` if it is not a member yet, or has had no leader
-   * for a long time. The receiver answers `admitted` if the node is a member and `refuse` otherwise, and the connection
-   * is closed. Members forward this request to each other, so that it reaches the leader.
+   * A request to join the cluster. A node sends it instead of `hello` in two cases: the node is not a member yet, or it
+   * has had no leader for a long time. The receiver answers `admitted` if the sender is a member, or `refuse` if not.
+   * The connection is then closed. Members forward a new node's request to each other, so that it reaches the leader.
    */
   | PlaceWanted
   /** Tells the receiver that it is a member: `membership` is committed at `index` and contains the receiver. */
@@ -59,8 +59,8 @@ export type PeerMessage =
    */
   | { readonly type: 'snapshot'; readonly manifest: SnapshotManifest | null }
   /**
-   * Requests one part of a snapshot. A part is a quarter of a checksummed chunk, because larger messages would delay
-   * heartbeats. The requests are answered in order.
+   * Requests one part of a snapshot. A snapshot consists of checksummed chunks, and each chunk is sent in four parts,
+   * because larger messages would delay heartbeats. The requests are answered in order.
    */
   | { readonly type: 'partWanted'; readonly id: string; readonly part: number }
   /** A part of a snapshot, in answer to `partWanted`. `bytes` is null if the sender no longer has the snapshot. */
@@ -70,7 +70,10 @@ export type PeerMessage =
    * to detect a node that restarts on an old copy of its directory. Sent on connecting, and then periodically.
    */
   | { readonly type: 'durableWrites'; readonly writes: number }
-  /** Notifies the receiver that it has lost data: it once reported `writes` durable writes, and now reports fewer. */
+  /**
+   * Notifies the receiver that it has lost data. `writes` is the count of durable writes that the receiver reported
+   * earlier; its latest report was lower.
+   */
   | { readonly type: 'rememberedWrites'; readonly writes: number }
   /**
    * A leader notifies a follower that the follower has lost log entries which it had acknowledged. Most likely, the
@@ -91,8 +94,8 @@ export type PeerMessage =
    */
   | { readonly type: 'piece'; readonly bytes: Bytes; readonly isLast: boolean }
   /**
-   * A keepalive that the sender transmits while it is receiving a large, fragmented frame. It shows that the transfer
-   * is making progress, although Raft heartbeats are queued behind that frame.
+   * A keepalive that a node sends while it is receiving a large, fragmented frame. The node cannot answer Raft
+   * heartbeats that are queued behind that frame, so this message shows the peer that the node is still reachable.
    */
   | { readonly type: 'arriving' };
 

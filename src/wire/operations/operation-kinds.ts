@@ -1,4 +1,4 @@
-/** The tables with one row for each kind of operation. A new operation does not compile without its rows. */
+/** Lookup tables with one row for each kind of operation. The compiler requires rows for every new operation. */
 import type { Operation } from '../../kv/contract/operation.ts';
 import type { BareOperation } from './lease-session-fence-codec.ts';
 
@@ -25,7 +25,10 @@ export const KIND = {
 interface Traits {
   /** The operation may add data, so it may be refused under overload (write-priority.ts). */
   readonly isDeferrable?: true;
-  /** The encoded key follows the conditions. The SDK keeps writes to the same key in order. */
+  /**
+   * The operation has a key, which is encoded right after its conditions. The SDK reads this key to keep writes to the
+   * same key in order.
+   */
   readonly hasKey?: true;
 }
 
@@ -37,7 +40,7 @@ const TRAITS: Readonly<Record<Exclude<Operation, BareOperation>['type'], Traits>
   txn: { isDeferrable: true },
 };
 
-/** Returns the numbers of the kinds that have this trait. Lease, session and fence operations have none. */
+/** Returns the kind numbers of the operations that have `trait`. Lease, session and fence operations have no traits. */
 export function kindsWith(trait: keyof Traits): ReadonlySet<number | undefined> {
   const numbers: Readonly<Record<string, number>> = KIND;
   return new Set(Object.entries(TRAITS).flatMap(([type, traits]) => (traits[trait] ? [numbers[type]] : [])));

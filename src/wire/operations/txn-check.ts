@@ -158,9 +158,10 @@ function writesOfStep(step: TxnStep, at: string): Writes {
 }
 
 /**
- * A put with the `ticket` flag gets its revision appended to its key, but that revision is not known yet. This
- * placeholder stands in for it. The placeholder is not a byte value, so the resulting key equals no ordinary key, but
- * lies in every range that covers the key's whole prefix. The state machine later checks the real key for duplicates.
+ * A placeholder for the revision that a put with the `ticket` flag appends to its key. The real revision is not known
+ * until the put is applied. The placeholder is above 0xff, so a key that ends with it never equals an ordinary key.
+ * That key still lies in any range that covers all keys with the put's prefix. The state machine later checks the real
+ * key for duplicate writes.
  */
 const SOME_TICKET = '\u0100';
 

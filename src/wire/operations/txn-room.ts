@@ -2,9 +2,10 @@ import { type Refused, refuse } from './decoded.ts';
 import { TXN_DEPTH_MAX, TXN_OPERATIONS_MAX } from './txn-check.ts';
 
 /**
- * The decoder gives up on a transaction that has more than this many comparisons, steps and keys. Without a limit, a
- * frame could hold half a million items and block a node for 0.2 s. The limit is well above the permitted size, so that
- * a slightly oversized transaction is still decoded, and its error can state its size (txn-check.ts).
+ * The decoder gives up on a transaction that has more than this many comparisons, steps and keys in total. Without this
+ * limit, a frame could hold half a million items and block a node for 0.2 s. The limit is well above
+ * `TXN_OPERATIONS_MAX`, so that a slightly oversized transaction is still decoded and the error can report its actual
+ * size.
  */
 export const TXN_ITEMS_READ_MAX: number = 8 * TXN_OPERATIONS_MAX;
 

@@ -9,9 +9,9 @@
  *
  * Renewals have an in-flight limit of their own, as large as the limit for all other requests (`keepsAlive`).
  *
- * A write of the second group overtakes other clients' puts, unless it deletes many keys or came through the same
- * follower as those puts. It never overtakes earlier writes of its own client: if a program puts a key and then deletes
- * it without waiting in between, the key must end up deleted.
+ * A write in the table's second row, such as a delete, overtakes other clients' puts. There are two exceptions: the
+ * write deletes many keys, or it came through the same follower as those puts. It never overtakes earlier writes of its
+ * own client: if a program puts a key and then deletes it without waiting in between, the key must end up deleted.
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import { kindOf } from './acknowledged-operation.ts';

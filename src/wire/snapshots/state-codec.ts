@@ -31,9 +31,8 @@ const FORMAT_BYTES = 1;
 export const LENGTH_BYTES = 4;
 
 /**
- * Maximum size of a snapshot row, in bytes. The largest row is a reply that a session stores. Such a reply has up to
- * 8 MiB of records, plus one byte for each requested key that does not exist. A 16 MiB request can name five million
- * keys.
+ * Maximum size of a snapshot row, in bytes. The limit must fit the largest reply that a session can store: 8 MiB of
+ * records, plus one byte for each requested key that does not exist (up to five million keys in a 16 MiB request).
  */
 export const ROW_BYTES_MAX = 32 << 20;
 /**
@@ -127,7 +126,10 @@ function decodeRow(reader: ByteReader): StateRow {
   throw corrupt(`a row of kind ${kind} is cut short, or something follows it`);
 }
 
-/** Decodes the fields of a row. Do not reorder the properties in the object literals: they are read in that order. */
+/**
+ * Decodes the fields of a row. Do not reorder the properties in the object literals below: each initializer reads the
+ * next field from `reader`.
+ */
 function decodeFields(reader: ByteReader, kind: number): StateRow {
   switch (kind) {
     case KIND.scalars:
