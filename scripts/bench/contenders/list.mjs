@@ -54,8 +54,8 @@ export const CONTENDERS = {
   quorateEtcd: {
     about: "this tree, asked by etcd's native Go client",
     requires: GO,
-    workloads: 'all',
-    start: (nodes) => startQuorate({ nodes }),
+    workloads: ['W1', 'W2', 'R1', 'R2'],
+    start: () => startQuorate(),
     generator: etcdGenerator,
   },
   etcd: {
