@@ -86,7 +86,11 @@ export class FenceHasher {
   readonly #murmur = new Murmur128();
   readonly #caller = new DataView(new ArrayBuffer(LANES_BYTES));
 
-  /** Returns the hash of a fenced prefix. The result is overwritten by the next call. */
+  /**
+   * Hashes one fence: the rule that writes under the key prefix `prefix` need a lock's fencing token. `line` is the key
+   * prefix of that lock's wait queue, and `caller` is the hash of the client identity that set the rule. The next call
+   * overwrites the returned object.
+   */
   hash(prefix: Bytes, line: Bytes, caller: Lanes): Lanes {
     this.#murmur.start(SEEDS.fence);
     for (const { buffer, byteOffset, byteLength } of [prefix, line]) {

@@ -96,8 +96,9 @@ function open(state: SessionState, wantedMs: number, secret: bigint): Reply {
 }
 
 /**
- * Closes a session by its secret id or its public number. Any client can list the numbers, so closing by number is
- * stricter: the client's identity must exactly equal the owner's, even if that identity is just an IP address.
+ * Closes a session, given its secret id or its public number. With the id, the caller only has to pass `isSameOwner`,
+ * which treats all clients identified by IP address as one owner. With the number, which is no secret, the caller's
+ * identity must equal the owner's exactly, so a client at another IP address cannot close the session.
  */
 function close(state: SessionState, idOrNumber: bigint): Reply {
   const { sessions } = state.tables;

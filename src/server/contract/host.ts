@@ -74,7 +74,10 @@ export interface NodeHost {
 
 export interface RulesSource {
   readonly rules: AccessRules;
-  /** The reason why the rules file cannot be loaded at present, so that older rules stay in force; otherwise null. */
+  /**
+   * Why the latest attempt to read or parse the rules file failed; null if it succeeded. After a failure, `rules` still
+   * holds the last rules that were loaded successfully.
+   */
   readonly fault: string | null;
   /** Calls `changed` with the new rules whenever the rules file has changed, until `stop`. */
   follow(clock: Pick<Clock, 'schedule'>, changed: (rules: AccessRules) => void): void;

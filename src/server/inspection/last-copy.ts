@@ -30,8 +30,9 @@ export interface LastCopy {
   readonly machine: StateMachine;
   readonly origin: Pick<SnapshotFacts, 'clusterId' | 'last' | 'term' | 'membership'>;
   /**
-   * The last entry that the node knew to be committed. `machine` includes later entries too, because a client may get
-   * its acknowledgement before this node learns of the commit.
+   * The commit index that the node last stored on disk; the true one may be higher. `machine` has the whole log
+   * applied, even beyond this index, because the leader may have committed those entries and acknowledged them to
+   * clients without this node recording it.
    */
   readonly committedIndex: LogIndex;
   /**

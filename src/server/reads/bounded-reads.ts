@@ -51,8 +51,8 @@ export class BoundedReads {
   /** When the first of the waiting reads arrived; meaningless if there are none. */
   #waitingSince: Millis = 0;
   /**
-   * True if refusing reads as too stale is postponed by one event-loop turn. This happens when the loop ran late,
-   * because the leader's answer may be waiting unread in the socket.
+   * True if the last `turn` that was due to refuse waiting reads as too stale held off, because the event loop ran late
+   * and the leader's answer might be unread in the socket. The flag keeps `turn` from holding off twice in a row.
    */
   #listens = false;
   /** When the last read index request was sent; -Infinity if no answer to that request can be expected. */

@@ -160,8 +160,9 @@ export class SnapshotMaker {
     const isWanted = store.hasLost || isWaitedFor(machine.appliedIndex) || makesRoom === 'yes';
     const isDue = isWanted || this.#isLogLong;
     if (!isDue && makesRoom === 'no') return;
-    // The backoff after a failed snapshot blocks only writing, not a dry run that measures the size. So deleting keys
-    // frees space soon, even if the disk has been full for a long time.
+    // After a failed snapshot, the backoff delays the next write, but not a dry run that only measures the size. If a
+    // dry run finds that the snapshot now fits on the disk, it ends the backoff (`#measured`). So once keys are deleted
+    // and history is compacted, a smaller snapshot soon replaces the old one and its log, however long the backoff was.
     const mayWrite = this.#mayFail;
     const mayBegin = mayWrite || makesRoom === 'perhaps';
     if (this.#making !== null || this.#halted || !mayBegin) return;

@@ -40,7 +40,10 @@ type DenialOf = (connection: ConnectionId, keys: TextRange) => Refusal | null;
 interface Audience {
   readonly changes: readonly Change[];
   readonly previous: boolean;
-  /** False if the revision was too large to be read at once. The watches then catch up from history instead. */
+  /**
+   * True if `changes` is known to hold all that its revision changed in the watched keys. It may be false when only
+   * part of a large revision was read. The watches are then not sent `changes`, and catch up from history instead.
+   */
   readonly isWhole: boolean;
   readonly watches: Watch[];
 }

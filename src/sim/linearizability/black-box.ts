@@ -36,8 +36,8 @@ export interface Refutation {
   /** The operation whose result does not fit any valid order of the operations. */
   readonly blocked: ClientOperation;
   /**
-   * The operations that were called by `untilMs` but are missing from the longest valid order that the search found.
-   * Includes `blocked`. Sorted by call time.
+   * The operations that had started by the time `untilMs` but are not part of the longest valid order that the search
+   * found. Includes `blocked`. Sorted by start time.
    */
   readonly open: History;
   /** The last few operations of the longest valid order that the search found. */

@@ -13,8 +13,9 @@ export function takesTicket(operation: Operation | TxnStep): boolean {
 }
 
 /**
- * Converts each put of a ticket (a lock waiter's key) to an ordinary put, by appending the revision in `reply` to the
- * key. A rejected write created no revision, so the next revision is appended instead.
+ * Rewrites each put with the `ticket` option in `operation` as an ordinary put of the key that the store would create:
+ * the requested key followed by the write's revision, which is `reply.revision`. If the write was rejected,
+ * `reply.revision` is the store's unchanged revision, so the write would have had `reply.revision + 1`; that is used.
  */
 export function withNumbers(operation: Operation, reply: Reply): Operation {
   if (!takesTicket(operation)) return operation;

@@ -8,8 +8,8 @@ import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
 
 /**
- * The size of a socket's receive buffer, in bytes. Frames up to this size are decoded without copying their messages,
- * because such a frame is only a view of a receive buffer.
+ * The largest frame, in bytes, whose messages are never copied before decoding. A decoded message points into its frame
+ * and so keeps the frame in memory. Up to this size, that of one socket receive buffer, this is acceptable.
  */
 const SHARED_BYTES = 64 * 1024;
 /**

@@ -76,8 +76,9 @@ export interface Request {
   /** The position of this request's latest attempt in the client's overall send order; 0 if it was never sent. */
   sentAs: number;
   /**
-   * Identifies the writes that may be applied before this write's retry: those whose `sentAs` (position in the client's
-   * send order) is greater than this value. Null while no retry is expected.
+   * A threshold for `sentAs`, set when this write is refused or its outcome becomes unknown. Another write whose
+   * `sentAs` is above the threshold could take effect before this write's retry does, and the retry could then undo it
+   * (overtaking.ts). Null if no retry is expected, or if this request does not write exactly one known key.
    */
   behindSend: number | null;
   /** True if a later write to the same key may have been applied, so this write must not be retried (overtaking.ts). */

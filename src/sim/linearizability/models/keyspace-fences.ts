@@ -58,9 +58,9 @@ function lineMissing(keys: readonly string[], fences: Fences, input: FencedInput
 }
 
 /**
- * Checks that `token` can be the current fencing token of the lock whose keys have the prefix `line`. The current token
- * is the create revision of the lock's first key, or null if the lock has no keys. Returns the state with that create
- * revision filled in, or null if the state contradicts `token`.
+ * Checks whether `token` can be a lock's current fencing token in `state`, and returns null if not. The lock is the
+ * queue of keys with the prefix `line`. Its token is the create revision of its first key, or null if it has no keys.
+ * If the model does not know that revision yet, the returned state records `token` as that revision.
  */
 function thatHolds(
   keys: readonly string[],

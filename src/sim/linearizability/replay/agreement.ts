@@ -183,9 +183,10 @@ export function agreeOnAnswer(replay: Replay, query: Query, told: QueryResult): 
 }
 
 /**
- * Returns the oldest readable revision (`floor`) that a read-only transaction's COMPACTED error reports; null for any
- * other result. The replay takes this value from the answer, because the read's revision does not show whether the read
- * ran before or after a compaction. floors.ts checks that the reported value is possible.
+ * If a read-only transaction failed with COMPACTED, returns the oldest readable revision (`floor`) that the error
+ * names; otherwise null. The replay cannot work this value out itself: a compaction creates no revision, so a read at
+ * the same revision may have run before or after it. So the replay trusts the error, and floors.ts checks separately
+ * that a compaction really set that floor.
  */
 function floorTold(told: QueryResult): Revision | null {
   if (told.type !== 'failure' || told.failure.code !== 'TXN_FAILED') return null;

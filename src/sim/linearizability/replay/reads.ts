@@ -36,7 +36,8 @@ export function answeredReads(history: History): AnsweredRead[] {
 }
 
 function shownRevision({ query }: ReadOperation, { result, revision }: Answer): Revision | null {
-  // A transaction is checked against the current revision even if it failed, because its error depends on that state.
+  // A failed read normally has no data to compare with the replay. A read-only transaction is the exception: which step
+  // fails, and why, depends on the state at `revision`, so its failure is compared too.
   if (query.type === 'txn') return revision;
   if (result.type === 'failure') return null;
   if (query.type !== 'past') return revision;

@@ -20,8 +20,9 @@ export const EXTRA_KINDS: readonly HarmKind[] = [
 /** The percentage of seeds that get each extra kind of fault. */
 const PERCENT = 30;
 /**
- * Lower percentages, replacing `PERCENT`, for membership changes and upgrades. Both write membership entries to the
- * log. The simulator damages no data while such a change is in progress, and most runs should test damaged data.
+ * The percentage of seeds that get membership changes, and the percentage that get upgrades, in place of `PERCENT`.
+ * They are lower because both kinds write membership entries to the log, and the simulator damages no data while such a
+ * change is in progress. Most runs should test damaged data.
  */
 const PERCENT_OF: { readonly [kind in HarmKind]?: number } = { 'other members': 15, 'other version': 15 };
 /** These faults start no earlier than this many milliseconds into the run, so that the cluster can form first. */
