@@ -47,7 +47,7 @@ export const KEYS_IN_READ_MAX = 10_000;
 /** How much history a node keeps. A change is compacted once it exceeds either of the two limits. */
 export const DEFAULT_HISTORY = {
   /** How long history is kept, in milliseconds, measured by the timestamps of log entries; 10 s to 30 days. */
-  keptMs: 60 * 60 * 1_000,
+  keptMs: 3_600_000,
   /** How many revisions of history are kept; 1 to 1,000,000,000. */
   keptRevisions: 1_000_000,
 } as const;

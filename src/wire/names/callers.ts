@@ -13,8 +13,6 @@ import { encoder } from '../bytes/text-coders.ts';
 const CALLER_LENGTH_MAX = 800;
 const CALLER = /^(?:cert|token|address):[!-~]*$/u;
 
-const NAME_LENGTH_MAX = CALLER_LENGTH_MAX - 'address:'.length;
-
 export function callerNamed(kind: 'cert' | 'token', name: string): ClientCaller {
   return `${kind}:${printable(name)}`;
 }
@@ -34,7 +32,7 @@ function printable(name: string): string {
   const text = name.replace(/[^!-$&-~]/gu, (character) =>
     Array.from(encoder.encode(character), percentHex).join(''),
   );
-  return text.slice(0, NAME_LENGTH_MAX);
+  return text.slice(0, CALLER_LENGTH_MAX - 'address:'.length);
 }
 
 function percentHex(byte: number): string {

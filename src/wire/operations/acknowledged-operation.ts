@@ -16,7 +16,7 @@ import type { Decoded, OperationLimits } from './decoded.ts';
 import { refuse } from './decoded.ts';
 import { QuorateError } from '../errors.ts';
 import { FLAG_RANGE, FLAG_TICKET, readOperation } from './operation-codec.ts';
-import { KIND, kindsWith } from './operation-kinds.ts';
+import { KIND, kindsWith, TYPE_OF_KIND } from './operation-kinds.ts';
 
 const FORMAT = 2;
 const HEADER_BYTES = 3;
@@ -70,11 +70,9 @@ export function kindOf(bytes: Uint8Array): number | undefined {
   return bytes[startOf(bytes) + 1];
 }
 
-const NAMES = new Map<number | undefined, string>(Object.entries(KIND).map(([name, kind]) => [kind, name]));
-
 /** Returns the name of an encoded operation's kind, such as `put`, without decoding it; `write` if unknown. */
 export function nameOfOperation(bytes: Uint8Array): string {
-  return NAMES.get(kindOf(bytes)) ?? 'write';
+  return TYPE_OF_KIND.get(kindOf(bytes)) ?? 'write';
 }
 
 /** Whether an encoded operation has the flag for a range of keys, which only a delete can have. */

@@ -40,7 +40,7 @@ import { CONDITION_BYTES, CONDITIONS_MAX, decodeConditions, writeCondition } fro
 import { checkKey, checkValue, refuse } from './decoded.ts';
 import type { Decoded, OperationLimits, Refused } from './decoded.ts';
 import { QuorateError } from '../errors.ts';
-import { BARE_TYPES, KIND } from './operation-kinds.ts';
+import { isBare, KIND, TYPE_OF_KIND } from './operation-kinds.ts';
 import { decodeTxn, writeTxn } from './txn-codec.ts';
 import { TxnRoom } from './txn-room.ts';
 import { UINT53_BYTES } from '../bytes/uint53.ts';
@@ -209,10 +209,10 @@ export function readOperation(
     return txn.ok && !reader.complete ? refuse('INVALID_ARGUMENT', CUT_SHORT) : txn;
   }
   if (kind === KIND.compact) return decodeCompact(reader, flags, conditions);
-  const bare = BARE_TYPES.get(kind);
-  if (bare !== undefined) {
+  const type = TYPE_OF_KIND.get(kind);
+  if (type !== undefined && isBare(type)) {
     if (flags !== 0 || conditions?.length !== 0) return refuse('INVALID_ARGUMENT', NOT_TAKEN);
-    const decoded = decodeBareOperation(reader, bare, limits);
+    const decoded = decodeBareOperation(reader, type, limits);
     return decoded.ok && !reader.complete ? refuse('INVALID_ARGUMENT', CUT_SHORT) : decoded;
   }
   const key = reader.bytes16();

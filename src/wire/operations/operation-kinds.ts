@@ -46,21 +46,15 @@ export function kindsWith(trait: keyof Traits): ReadonlySet<number | undefined> 
   return new Set(Object.entries(TRAITS).flatMap(([type, traits]) => (traits[trait] ? [numbers[type]] : [])));
 }
 
-/** The lease, session and fence operations by kind number. They are encoded without flags and conditions. */
-export const BARE_TYPES: ReadonlyMap<number, BareOperation['type']> = new Map(
-  (
-    [
-      'sessionOpen',
-      'sessionRenew',
-      'sessionClose',
-      'sessionExpire',
-      'resolve',
-      'leaseGrant',
-      'leaseRenew',
-      'leaseRevoke',
-      'leaseExpire',
-      'fenceSet',
-      'fenceRemove',
-    ] as const
-  ).map((type) => [KIND[type], type]),
-);
+/** Returns true for lease, session and fence operations. They are encoded without flags and conditions. */
+export function isBare(type: Operation['type']): type is BareOperation['type'] {
+  return !(type in TRAITS);
+}
+
+/** The type of operation for each kind number. Only nodes need it, so bundlers may omit it from the SDK. */
+export const TYPE_OF_KIND: ReadonlyMap<number | undefined, Operation['type']> = /* @__PURE__ */ typesByKind();
+
+function typesByKind(): ReadonlyMap<number, Operation['type']> {
+  const types = Object.keys(KIND).filter((name): name is Operation['type'] => name in KIND);
+  return new Map(types.map((type) => [KIND[type], type]));
+}
