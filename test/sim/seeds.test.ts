@@ -58,12 +58,10 @@ test.concurrent.for(
   [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL].map((job) => [commandOf(job), job] as const),
 )('%s passes', async ([, job]) => void passed.push(...(await pass(job))));
 
-test.concurrent.for(REGRESSIONS)(
-  'seed $seed passes for $minutes min: $found',
-  async ({ found: _, ...job }) => {
-    passed.push(...(await pass(job)));
-  },
-);
+test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', async (row) => {
+  const { found: _, ...job } = row;
+  passed.push(...(await pass(job)));
+});
 
 test.concurrent.for(TRIED_BUGS)('the seed of planted bug $name passes without the bug', async ({ job }) => {
   await pass(job);

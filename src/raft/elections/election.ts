@@ -166,7 +166,8 @@ function olderLog({ log }: Core, theirs: Position): string | null {
 
 /**
  * Answers a vote request. Grants at most one vote per term, to the first candidate whose log is at least as up to date
- * as this node's log (Raft §5.2, §5.4.1).
+ * as this node's log (Raft §5.2, §5.4.1): its last entry has a higher term, or the same term and at least the same index.
+ * dispatch.ts has already adopted the request's term. `sendElectionMessages` sends the grant once the vote is durable.
  */
 export function onVote(core: Core, message: Vote, now: Millis): void {
   const { role } = core;

@@ -17,7 +17,7 @@ export interface AnsweredRead {
   readonly answer: Answer;
   /**
    * The revision of the returned data: the node's current revision, or the earlier revision that the read asked for.
-   * null if the read failed and so returned no data.
+   * null if the read failed, except for a read-only transaction, whose failure also has a revision.
    */
   readonly shown: Revision | null;
 }
