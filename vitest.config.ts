@@ -14,7 +14,7 @@ interface Tier {
   readonly timeoutMs: number;
   readonly group: number;
   readonly parallel: boolean;
-  /** Its files share processes and loaded modules, which halves their time. `ISOLATED` lists the exceptions. */
+  /** The files of the tier share processes, so modules are loaded and compiled once. See `ISOLATED` for exceptions. */
   readonly shared?: true;
   /** Once, before the first file. */
   readonly setup?: string;
@@ -24,7 +24,6 @@ interface Tier {
 const TIERS: readonly Tier[] = [
   { name: 'unit', timeoutMs: 30 * SECOND, group: 0, parallel: true, shared: true },
   { name: 'property', timeoutMs: 60 * SECOND, group: 0, parallel: true, shared: true },
-  { name: 'isolated', timeoutMs: 60 * SECOND, group: 0, parallel: true },
   { name: 'tidy', timeoutMs: 60 * SECOND, group: 0, parallel: true },
   { name: 'browser', timeoutMs: 30 * SECOND, group: 0, parallel: true },
   { name: 'sim', timeoutMs: 900 * SECOND, group: 1, parallel: false, setup: './test/sim/global-setup.ts' },
@@ -74,24 +73,32 @@ function isWanted({ name }: Tier): boolean {
   return !ASKED_FOR.includes(name) || process.argv.slice(2).some((argument) => argument.includes(name));
 }
 
+/** Returns the project of a tier. A shared tier has a second project, for its files in `ISOLATED`. */
+function projectsOf(tier: Tier) {
+  const test = {
+    name: tier.name,
+    include: [`test/${tier.name}/**/*.test.ts`],
+    testTimeout: tier.timeoutMs,
+    hookTimeout: tier.timeoutMs,
+    fileParallelism: tier.parallel,
+    // Of the tests that say so: each keeps a core busy.
+    maxConcurrency: 2,
+    sequence: { groupOrder: tier.group },
+    ...(tier.setup === undefined ? {} : { globalSetup: tier.setup }),
+  };
+  if (tier.shared === undefined) return [{ test }];
+  const isolated = ISOLATED.filter((file) => file.startsWith(`test/${tier.name}/`));
+  return [
+    { test: { ...test, isolate: false, exclude: isolated } },
+    { test: { ...test, name: `${tier.name}-isolated`, include: isolated } },
+  ];
+}
+
 export default defineConfig({
   test: {
     pool: 'forks',
     maxWorkers: 2,
     passWithNoTests: true,
-    projects: TIERS.filter(isWanted).map((tier) => ({
-      test: {
-        name: tier.name,
-        include: tier.name === 'isolated' ? ISOLATED : [`test/${tier.name}/**/*.test.ts`],
-        ...(tier.shared ? { isolate: false, exclude: ISOLATED } : {}),
-        testTimeout: tier.timeoutMs,
-        hookTimeout: tier.timeoutMs,
-        fileParallelism: tier.parallel,
-        // Of the tests that say so: each keeps a core busy.
-        maxConcurrency: 2,
-        sequence: { groupOrder: tier.group },
-        ...(tier.setup === undefined ? {} : { globalSetup: tier.setup }),
-      },
-    })),
+    projects: TIERS.filter(isWanted).flatMap(projectsOf),
   },
 });

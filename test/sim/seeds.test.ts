@@ -25,6 +25,7 @@ function jobs(firstSeed: number, count: number, options: Options): readonly Job[
 
 /** The processes that run no seed at the moment. Vitest runs two tests at a time. */
 const idle = [new SeedProcess(inject('soundEntry')), new SeedProcess(inject('soundEntry'))];
+/** The outcomes of `HEAVY`, `FULL`, `LIGHT` and `EVERY_LEVEL`. */
 const passed: Held[] = [];
 
 afterAll(async () => {
@@ -60,7 +61,7 @@ test.concurrent.for(
 
 test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', async (row) => {
   const { found: _, ...job } = row;
-  passed.push(...(await pass(job)));
+  await pass(job);
 });
 
 test.concurrent.for(TRIED_BUGS)('the seed of planted bug $name passes without the bug', async ({ job }) => {
@@ -74,7 +75,7 @@ test('seeds have the same histories in another process and in the opposite order
   expect(new Set(there.map(({ result }) => result.hash)).size).toBe(REPEATED.length);
 });
 
-test('the seeds of this file meet every kind of fault', () => {
+test('the seeds under light, full and heavy load meet every kind of fault', () => {
   const tally = new Tally();
   for (const { result } of passed) tally.add(result);
   process.stdout.write(`${described(tally)}\n`);
