@@ -116,6 +116,8 @@ test('a caller with a lasting backlog is paused in favour of another one, and it
   await expect.poll(() => pauses.isPaused('token:bulk')).toBe(true);
   const before = done;
   for (let piece = 0; piece < 10; piece += 1) await turns.take('token:other');
+  // Let the scheduled turn pass, so that only the end of the pause can resume the work.
+  await new Promise(setImmediate);
   expect(done).toBe(before);
   clock.advance(50);
   await bulk;
