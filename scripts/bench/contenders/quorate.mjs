@@ -15,7 +15,7 @@ const MALLOC = [
 ].join(':');
 
 /**
- * Uses the defaults of `quorate start`, as described in README.md.
+ * Uses the default settings of `quorate start`. README.md lists the options of the process.
  * @param {Pick<import('../../support/local-cluster.mjs').ClusterOptions, 'nodes' | 'env' | 'main'>} [options]
  */
 export async function startQuorate({ nodes = 3, env = {}, main } = {}) {

@@ -4,7 +4,7 @@
  * slow: each write needs several event-loop turns on several nodes, and the busy caller's work lengthens every turn.
  * Linux's BFQ disk scheduler idles for the same reason.
  *
- * A *bulk caller* is a caller that had a backlog for most of the last 50 ms. The length of its pause grows with the
+ * A *bulk caller* is a caller that had a backlog for half of the last 50 ms. The length of its pause grows with the
  * number of frames that the other callers send. So there is no pause if no other caller uses the node.
  *
  *   frames of other callers   bulk callers are served   and paused for
