@@ -32,12 +32,13 @@ test('every answer to clients of etcd is possible while leaders fail, and a watc
   };
   using followed = new FollowedRange('etcd/', () => nodeFor(cluster, 0));
   const end = new AbortController();
-  const work = clients.map(async (client) => {
+  const keepBusy = async (client: RecordedClient): Promise<void> => {
     while (!end.signal.aborted) {
       await step(client);
       await turn();
     }
-  });
+  };
+  const work = clients.map(keepBusy);
 
   for (let kill = 0; kill < KILLS; kill += 1) {
     await moreAnswers();
@@ -51,6 +52,10 @@ test('every answer to clients of etcd is possible while leaders fail, and a watc
   clients.push(...readers);
   await Promise.all(readers.map(async (reader, at) => await reader.get(KEYS[at] ?? '')));
   leader.pause();
+  // Add a client of another node. After the kills, all others may be connected to the paused leader and wait for it.
+  const late = new RecordedClient('late', () => nodeFor(cluster, 0));
+  clients.push(late);
+  work.push(keepBusy(late));
   await moreAnswers();
   // The leader was replaced. It gets these requests before it learns of the writes since then.
   const reads = readers.map(async (reader, at) => await reader.get(KEYS[at] ?? ''));
