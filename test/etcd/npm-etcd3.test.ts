@@ -80,10 +80,12 @@ test('etcd3 has transactions, leases, locks and elections', async () => {
   const one = client.election('election').campaign('one');
   await one.wait();
   const two = other.election('election').campaign('two');
+  // `wait` misses an election that has happened already, and `two` can be elected before `resign` returns.
+  const twoElected = two.wait();
   const observer = await other.election('election').observe();
   await waitFor('the first leader', () => (observer.leader() === 'one' ? true : undefined));
   await one.resign();
-  await two.wait();
+  await twoElected;
   await waitFor('the second leader', () => (observer.leader() === 'two' ? true : undefined));
   await observer.cancel();
   await two.resign();
