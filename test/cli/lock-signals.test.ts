@@ -130,6 +130,17 @@ test('in a terminal too, all processes of the command end before the lock is fre
   });
 });
 
+test('in a terminal too, all processes of the command end if the holder is killed', async () => {
+  await withCluster(async (_, __, lock) => {
+    // The terminal ends with the holder, and its SIGHUP must not be what ends the program.
+    const ignoresHangup = `process.on('SIGHUP', () => {}); ${hears('SIGTERM')}`;
+    await using command = new Running([...lock, ...behindShell(ignoresHangup)], {}, TERMINAL);
+    const [, program, shell] = await command.prints(/pid (\d+) of (\d+)/u);
+    process.kill(await parentOf(shell), 'SIGKILL');
+    await gone(program);
+  });
+});
+
 async function parentOf(pid: string | undefined): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   return Number(/^PPid:\s*(\d+)$/mu.exec(status)?.[1]);

@@ -18,19 +18,19 @@ export function addHolding(parent: Command, io: Io, ends: (code: number) => void
     .addOption(
       flag(
         '--who <TEXT>',
-        'name that lock-status shows for this holder; default: the names of this machine and process',
+        'name that lock-status shows for this holder; default: the host name and process id',
         utf8('text'),
       ),
     )
     .addHelpText('after', LOCK_EXAMPLES);
   const elect = parent
     .command('elect')
-    .summary('run a command while being elected')
-    .description(`Stand for election, and run a command while leading. ${variables('ELECTION')} ${ENDS}`)
+    .summary('run a command while leading an election')
+    .description(`Campaign in an election, and run a command as leader. ${variables('ELECTION')} ${ENDS}`)
     .addOption(
       flag(
         '--value <TEXT>',
-        'value that other programs see of the leader; default: the name of this machine',
+        'value to publish as the leader, such as an address; default: the host name',
         utf8('text'),
       ),
     )
@@ -42,7 +42,7 @@ export function addHolding(parent: Command, io: Io, ends: (code: number) => void
       .addOption(
         flag(
           '--ttl <TIME>',
-          'time after which the lock is free if this machine fails; default 10s',
+          'time after which the lock is released if this machine fails; default 10s',
           lifetime,
         ),
       )
@@ -59,8 +59,8 @@ export function addLockStatus(parent: Command, run: RunWithSession): Command {
     .command('lock-status')
     .summary('show who holds a lock and who waits for it')
     .description(
-      'Show who holds a lock, and below in their order those that wait for it: name (- if it has none), ' +
-        'token, lease, and the time until the lease ends if it is not renewed. Prints nothing if the lock is free.',
+      'Show the holder of a lock, then the waiting clients in order. Each line has the name (- if none), fencing ' +
+        "token and lease; the holder's also has the time left on its lease. Prints nothing if the lock is free.",
     )
     .argument('<NAME>', '', utf8('name'))
     .addHelpText('after', LOCK_STATUS_EXAMPLES)
@@ -73,36 +73,40 @@ export function addLockStatus(parent: Command, run: RunWithSession): Command {
 }
 
 function variables(kind: 'LOCK' | 'ELECTION'): string {
-  return `The command finds the name in QUORATE_${kind}, the token in QUORATE_TOKEN, both for put --fence in QUORATE_FENCE.`;
+  return (
+    `The command's environment contains QUORATE_${kind} (the name), QUORATE_TOKEN (the fencing token) and ` +
+    'QUORATE_FENCE (the value for put --fence).'
+  );
 }
 
 const ENDS =
-  'Signals go to the command and all that it started, and its exit code is that of quorate (128 and the number of a ' +
-  'signal that ended it). It is let go of only when all of them have ended. When it is lost, because no renewal came ' +
-  'through in time, they get SIGTERM, 5 s later SIGKILL: exit code 8.';
+  'Stop signals are forwarded to the command and its child processes. Once all of them have exited, quorate ' +
+  "releases the lock and exits with the command's exit code (128 + N if signal N ended it). If the lock is lost " +
+  'because its lease was not renewed in time, they get SIGTERM, then SIGKILL after 5 s, and the exit code is 8.';
 
 const TERMINALS = `
-The command has a session of its own, unless standard input is a terminal: then it keeps the terminal, and what it starts
-is found by the variable QUORATE_FAMILY, on Linux alone; elsewhere only the command itself is signalled and waited for.
-With < /dev/null that holds everywhere. Daemons that leave the session are not waited for.
+The command runs in its own Unix session, unless standard input is a terminal. In that case it keeps the terminal. On
+Linux, quorate then finds the child processes by the variable QUORATE_PROCESS_GROUP; on other systems it signals and
+waits for only the command itself. Add < /dev/null to include child processes there too (except on Windows). Daemons
+that leave the session are not waited for.
 `;
 
 const LOCK_EXAMPLES = `${TERMINALS}
 Examples:
   quorate lock nightly -- ./backup.sh --all
   quorate lock nightly -- sh -c './backup.sh && quorate put nightly/done yes --fence "$QUORATE_FENCE"'
-  quorate lock nightly --timeout 1s -- ./backup.sh      # or not at all, if another machine has it
-  quorate lock-status nightly                           # who has it, and who waits`;
+  quorate lock nightly --timeout 1s -- ./backup.sh      # give up if the lock is not free within 1 s
+  quorate lock-status nightly                           # show the holder and the waiting clients`;
 
 const LOCK_STATUS_EXAMPLES = `
 Examples:
   quorate lock-status nightly
   quorate lock-status nightly -o json
-  quorate scan '~lock/'                         all locks: the first ticket of each has it
-  quorate scan '~semaphore/exports#'            held/ has a permit, next/ waits for one`;
+  quorate scan '~lock/'                         all locks: the first key of each lock is its holder
+  quorate scan '~semaphore/exports#'            a semaphore: keys under held/ have a permit, those under next/ wait`;
 
 const ELECT_EXAMPLES = `${TERMINALS}
 Examples:
   quorate elect scheduler -- node scheduler.js
   quorate elect primary --value 10.0.0.1:5432 -- ./serve.sh
-  quorate scan '~election/primary#' --limit 1           # who leads`;
+  quorate scan '~election/primary#' --limit 1           # show the leader`;

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { familyFor } from './process-group.ts';
+import { processGroupFor } from './process-group.ts';
 import type { ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -23,15 +23,17 @@ export async function startCommand(
   env: NodeJS.ProcessEnv,
   hasTerminal: boolean,
 ): Promise<HeldCommand> {
-  const family = familyFor(hasTerminal);
-  const { detached } = family;
+  const group = processGroupFor(hasTerminal);
+  const { detached } = group;
+  const watchdog = new Watchdog(group.mark);
   try {
-    const child = spawn(file, args, { stdio: 'inherit', env: { ...env, ...family.env }, detached });
-    const command = new HeldCommand(child, family);
+    const child = spawn(file, args, { stdio: 'inherit', env: { ...env, ...group.env }, detached });
+    if (child.pid !== undefined) watchdog.watch(group.target(child.pid));
+    const command = new HeldCommand(child, group, watchdog);
     await once(child, 'spawn');
-    command.makeWill();
     return command;
   } catch (cause) {
+    watchdog[Symbol.dispose]();
     const message = `the command cannot be run: ${cause instanceof Error ? cause.message : String(cause)}`;
     const details = /\s/u.test(file) ? { hint: "for a shell command use sh -c '…'" } : {};
     throw new QuorateError('INVALID_ARGUMENT', message, { cause, details });
@@ -40,20 +42,21 @@ export async function startCommand(
 
 export class HeldCommand implements Disposable {
   readonly #child: ChildProcess;
-  readonly #family: ProcessGroup;
+  readonly #group: ProcessGroup;
   readonly #exited: Promise<void>;
-  #will: Watchdog | null = null;
-  #isToldToEnd = false;
+  readonly #watchdog: Watchdog;
+  #isStopRequested = false;
   #killing: NodeJS.Timeout | undefined;
   /**
    * Kills all processes of the command. Also called when this process exits, so that none of them runs without the
    * lock.
    */
-  readonly #killNow = (): void => this.#family.signal(this.#child, 'SIGKILL');
+  readonly #killNow = (): void => this.#group.signal(this.#child, 'SIGKILL');
 
-  constructor(child: ChildProcess, family: ProcessGroup) {
+  constructor(child: ChildProcess, group: ProcessGroup, watchdog: Watchdog) {
+    this.#watchdog = watchdog;
     this.#child = child;
-    this.#family = family;
+    this.#group = group;
     this.#exited = new Promise((resolve) => {
       child.once('exit', () => resolve());
     });
@@ -62,40 +65,35 @@ export class HeldCommand implements Disposable {
     process.on('exit', this.#killNow);
   }
 
-  makeWill(): void {
-    const { pid } = this.#child;
-    if (pid !== undefined) this.#will = new Watchdog(this.#family.target(pid));
-  }
-
   /** Sends a signal to the command only, not to the processes that it started. */
-  tell(signal: NodeJS.Signals): void {
+  signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
   }
 
-  tellAll(signal: NodeJS.Signals): void {
-    this.#family.signal(this.#child, signal);
+  signalAll(signal: NodeJS.Signals): void {
+    this.#group.signal(this.#child, signal);
   }
 
   /**
    * Records that the user has sent the command a stop signal. The command itself has unlimited time to exit. Child
    * processes that are still running `KILL_AFTER_MS` after its exit are killed.
    */
-  isToldToEnd(): void {
-    this.#isToldToEnd = true;
+  stopRequested(): void {
+    this.#isStopRequested = true;
     if (this.#hasExited) this.#killSoon();
   }
 
   /** Sends SIGTERM to all processes, and SIGKILL after `KILL_AFTER_MS`. Called when the lock is lost. */
   end(): void {
-    this.tellAll('SIGTERM');
+    this.signalAll('SIGTERM');
     this.#killSoon();
   }
 
   /** Resolves with the command's exit code when all of its processes have ended. */
   async ended(): Promise<number> {
     await this.#exited;
-    if (this.#isToldToEnd) this.#killSoon();
-    for (let ms: number = LOOK_MS.first; this.#family.isAlive(this.#child); ms *= 2) {
+    if (this.#isStopRequested) this.#killSoon();
+    for (let ms: number = LOOK_MS.first; this.#group.isAlive(this.#child); ms *= 2) {
       await pause(Math.min(ms, LOOK_MS.last));
     }
     const { exitCode, signalCode } = this.#child;
@@ -112,7 +110,7 @@ export class HeldCommand implements Disposable {
 
   [Symbol.dispose](): void {
     clearTimeout(this.#killing);
-    this.#will?.[Symbol.dispose]();
+    this.#watchdog[Symbol.dispose]();
     process.off('exit', this.#killNow);
   }
 }

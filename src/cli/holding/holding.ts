@@ -81,12 +81,12 @@ async function hold(
     if (!QuorateError.is(error)) throw error;
     if (error.outcome !== 'unknown') {
       if (error.code !== 'TIMEOUT') throw error;
-      const tickets = `quorate scan '${lineText(kind, name)}' lists the tickets: the first has it`;
-      throw withHint(error, kind === 'lock' ? `quorate lock-status '${name}' shows who has it` : tickets);
+      const tickets = `quorate scan '${lineText(kind, name)}' lists the candidates; the first is the leader`;
+      throw withHint(error, kind === 'lock' ? `quorate lock-status '${name}' shows the holder` : tickets);
     }
     // The write that adds this client's key to the lock's wait queue may still be committed. Reporting `not-applied` is
     // safe anyway: the key's lease is no longer renewed, so the key will expire.
-    const message = `no attempt for ${kind} ${name} was possible: the cluster did not answer in time`;
+    const message = `cannot wait for ${kind} ${name}: the cluster did not answer in time`;
     throw new QuorateError(error.code, message, { outcome: 'not-applied', cause: error });
   }
 }

@@ -9,6 +9,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { factsOf, hasVariable, runningProcesses } from './processes.ts';
+import type { Mark } from './watchdog.ts';
 
 export interface ProcessGroup {
   /** The value of the `detached` option with which to spawn the command. */
@@ -20,10 +21,12 @@ export interface ProcessGroup {
   isAlive(command: ChildProcess): boolean;
   /** Returns the argument for `kill`: the process group if there is one, otherwise only the command's own process. */
   target(pid: number): number;
+  /** Identifies the command's other processes if there is no process group. */
+  readonly mark: Mark | null;
 }
 
-export function familyFor(hasTerminal: boolean): ProcessGroup {
-  return hasTerminal || process.platform === 'win32' ? markedFamily(randomUUID()) : GROUP;
+export function processGroupFor(hasTerminal: boolean): ProcessGroup {
+  return hasTerminal || process.platform === 'win32' ? markedGroup(randomUUID()) : GROUP;
 }
 
 const GROUP: ProcessGroup = {
@@ -40,11 +43,12 @@ const GROUP: ProcessGroup = {
     return !isLinux || runningProcesses().some(({ group }) => group === pid);
   },
   target: (pid) => -pid,
+  mark: null,
 };
 
-const MARK = 'QUORATE_FAMILY';
+const MARK = 'QUORATE_PROCESS_GROUP';
 
-function markedFamily(mark: string): ProcessGroup {
+function markedGroup(mark: string): ProcessGroup {
   const session = factsOf(process.pid)?.session;
   // Count only processes in this Unix session. A process that has left the session is a daemon and should keep running.
   const members = (): readonly number[] =>
@@ -60,6 +64,7 @@ function markedFamily(mark: string): ProcessGroup {
     },
     isAlive: () => members().length > 0,
     target: (pid) => pid,
+    mark: session === undefined ? null : { session, variable: `${MARK}=${mark}` },
   };
 }
 

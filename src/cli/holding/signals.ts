@@ -29,7 +29,7 @@ export class Signals implements Disposable {
   readonly #listener = (signal: NodeJS.Signals): void => {
     const command = this.#command;
     if (signal === 'SIGTSTP') this.#pause();
-    else if (signal === 'SIGCONT') command?.tellAll(signal);
+    else if (signal === 'SIGCONT') command?.signalAll(signal);
     else if (command !== null) this.#relay(command, signal);
     else if (ENDING.has(signal)) this.#interrupt.abort();
   };
@@ -49,13 +49,13 @@ export class Signals implements Disposable {
   }
 
   #relay(command: HeldCommand, signal: NodeJS.Signals): void {
-    if (!ENDING.has(signal)) return command.tell(signal);
-    if (!this.#hasTerminal || !FROM_KEYBOARD.has(signal)) command.tellAll(signal);
-    command.isToldToEnd();
+    if (!ENDING.has(signal)) return command.signal(signal);
+    if (!this.#hasTerminal || !FROM_KEYBOARD.has(signal)) command.signalAll(signal);
+    command.stopRequested();
   }
 
   #pause(): void {
-    this.#command?.tellAll('SIGSTOP');
+    this.#command?.signalAll('SIGSTOP');
     process.kill(process.pid, 'SIGSTOP');
   }
 

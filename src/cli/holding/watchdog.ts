@@ -4,22 +4,50 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 
-/** Blocks until its standard input, a pipe from this process, is closed, and then kills the target in `$0`. */
-const SCRIPT = 'read -r nothing; kill -9 "$0"';
+/** Identifies the processes of a Unix session whose environment contains `variable`, given as `NAME=value`. */
+export interface Mark {
+  readonly session: number;
+  readonly variable: string;
+}
+
+/**
+ * Reads a target for `kill` from standard input, a pipe from this process, and blocks until the pipe is closed. Then
+ * kills the target, and the processes with the `Mark` in `$1` and `$2`, if one is given. In /proc/PID/stat, the session
+ * is the fourth field after the name.
+ */
+const SCRIPT = `
+read -r target
+read -r nothing
+kill -9 "$target"
+[ $# -gt 0 ] || exit
+session=$1
+for pid in $(grep -lsF "$2" /proc/[0-9]*/environ | cut -d / -f 3); do
+  set -- $(sed 's/.*) //' "/proc/$pid/stat")
+  [ "$4" = "$session" ] && kill -9 "$pid"
+done`;
 
 export class Watchdog implements Disposable {
-  readonly #executor: ChildProcess;
+  readonly #shell: ChildProcess;
+
+  /** Starts the watchdog. Call it before the command starts, so that the command never runs without one. */
+  constructor(mark: Mark | null) {
+    const args = mark === null ? [] : [String(mark.session), mark.variable];
+    this.#shell = spawn('sh', ['-c', SCRIPT, 'watchdog', ...args], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+    });
+    // Ignore a failure to start: on a system without `sh`, the command runs without a watchdog.
+    this.#shell.on('error', () => {});
+    this.#shell.stdin?.on('error', () => {});
+  }
 
   /** `target` is the process id to kill, or a negative process group id. */
-  constructor(target: number) {
-    const stdio = ['pipe', 'ignore', 'ignore'] as const;
-    this.#executor = spawn('sh', ['-c', SCRIPT, String(target)], { stdio: [...stdio], detached: true });
-    // Ignore a failure to start: on a system without `sh`, the command runs without a watchdog.
-    this.#executor.on('error', () => {});
+  watch(target: number): void {
+    this.#shell.stdin?.write(`${target}\n`);
   }
 
   /** Stops the watchdog. Called after the command has ended. */
   [Symbol.dispose](): void {
-    this.#executor.kill('SIGKILL');
+    this.#shell.kill('SIGKILL');
   }
 }
