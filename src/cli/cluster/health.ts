@@ -1,5 +1,5 @@
 /** Describes in one sentence what is wrong with a cluster. */
-import { votersIn } from './status.ts';
+import { membersIn, votersIn } from './status.ts';
 import type { ClusterReport, KnownStatus, NodeReport } from './status.ts';
 import { freeOf, isShort } from './status-table.ts';
 
@@ -20,7 +20,7 @@ export function unhealthy(report: ClusterReport): string | null {
   const undecided = nodes.find(({ status }) => typeof status?.integrity.undecided === 'string');
   if (undecided !== undefined) return `CORRUPT: ${undecided.status?.integrity.undecided}`;
   const statuses = statusesOf(nodes);
-  return disagreement(statuses, leader) ?? damageOf(statuses) ?? lackOfSpace(statuses);
+  return disagreement(statuses, leader) ?? notCounted(report) ?? damageOf(statuses) ?? lackOfSpace(statuses);
 }
 
 /** Returns why the cluster accepts no writes at the moment, or null if it does. */
@@ -51,7 +51,7 @@ function leaderOutOfReach(report: ClusterReport): string | null {
 }
 
 function leaderless(down: readonly string[]): string {
-  return `there is no leader${down.length === 0 ? '' : `, and not reachable: ${down.join(', ')}`}`;
+  return `there is no leader${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}`;
 }
 
 function statusesOf(nodes: readonly NodeReport[]): readonly KnownStatus[] {
@@ -66,6 +66,16 @@ function disagreement(statuses: readonly KnownStatus[], leader: string): string 
     each.leader === null ? `${each.id} has no leader` : `${each.id} follows ${each.leader}`,
   );
   return `${leader} leads, but ${views.join(', ')}`;
+}
+
+/**
+ * Names the voters that answer, but to which the leader has no connection; null if there are none. A node that replaces
+ * a lost data directory is in this state: it follows the leader as a learner, and the voter of its name is still gone.
+ */
+function notCounted(report: ClusterReport): string | null {
+  const ids = membersIn(report).flatMap(({ id, role, linked }) => (role === 'voter' && !linked ? [id] : []));
+  if (ids.length === 0) return null;
+  return `running, but not connected to the leader as a voter yet: ${ids.join(', ')}`;
 }
 
 /** Names the nodes with damaged files; null if none. The cluster repairs the files, but the disk may be failing. */

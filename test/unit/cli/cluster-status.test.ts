@@ -122,6 +122,13 @@ describe('the status of a cluster', () => {
     });
   });
 
+  test('is not healthy while the replacement of a lost data directory is still a learner', () => {
+    const members = membersFor('n1').map((member) => Object.assign(member, { linked: member.id !== 'n3' }));
+    expect(unhealthy(report({ members }))).toBe(
+      'running, but not connected to the leader as a voter yet: n3',
+    );
+  });
+
   test('is healthy if all members answer, even if other endpoints do not', () => {
     expect(unhealthy(heard(['n1', 'n2', 'n3'], ['a:1']))).toBeNull();
   });
@@ -156,7 +163,7 @@ describe('the status of a cluster', () => {
     const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, refusesGrowth: true };
     expect(refusesWrites(report(full))).toContain('n1 (2 MiB left); writes that grow the store are refused');
     const lonely = heard(['n2'], [], null);
-    const why = 'there is no leader, and not reachable: n1, n3';
+    const why = 'there is no leader; not reachable: n1, n3';
     expect([refusesWrites(lonely), unhealthy(lonely)]).toEqual([why, why]);
   });
 
