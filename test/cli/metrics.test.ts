@@ -25,6 +25,7 @@ test('a node reports its work to Prometheus', async () => {
   await db.put('a', '1');
   await expect(db.put('a', '2', { ifAbsent: true })).rejects.toMatchObject({ code: 'CONFLICT' });
   await db.get('a');
+  await expect(db.get('a', { atRevision: 99 })).rejects.toMatchObject({ code: 'FUTURE_REVISION' });
   const [node] = cluster.nodes;
   const metrics = await scrape(node?.client ?? '');
   const families = new Set([...metrics.keys()].map((name) => name.replace(/(?:_count)?(?:\{.*)?$/u, '')));
@@ -34,6 +35,7 @@ test('a node reports its work to Prometheus', async () => {
   expect(metrics.get('quorate_is_leader')).toBe(1);
   expect(metrics.get('quorate_keys')).toBe(1);
   expect(metrics.get('quorate_refusals_total{code="CONFLICT"}')).toBe(1);
+  expect(metrics.get('quorate_refusals_total{code="FUTURE_REVISION"}')).toBe(1);
   expect(metrics.get('quorate_request_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
   expect(metrics.get('quorate_request_seconds_count{kind="write"}')).toBeGreaterThanOrEqual(2);
   expect(metrics.get('quorate_log_write_seconds_count')).toBeGreaterThanOrEqual(2);

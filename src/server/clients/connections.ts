@@ -322,6 +322,7 @@ export class ClientConnections {
     }
     if (!this.#settle(request)) return 0;
     const result = this.#mayShow(request.caller, found) ? found : NO_LEASE;
+    if (result.type === 'failure') this.#meters.failed(result.failure);
     this.#admission.ended(request);
     const { connection, id } = request;
     const { term } = this.#view;
