@@ -4,7 +4,6 @@ import { write } from './io.ts';
 import { jsonText, styledLine } from './bytes-text.ts';
 import { paint } from './failure.ts';
 import { nobodyReads } from './stopping.ts';
-import { columnWidths, tableLine } from './table.ts';
 
 export const FORMATS = ['table', 'json', 'raw'] as const;
 export type OutputFormat = (typeof FORMATS)[number];
@@ -60,9 +59,8 @@ export class Output {
   async one(shown: Shown, columns: readonly string[] = []): Promise<void> {
     if (this.format === 'json') return await this.write(`${jsonText(shown.json)}\n`);
     if (this.format === 'raw') return await this.#raw(shown.raw);
-    await this.write(
-      columns.length === 0 ? `${styledLine(shown.cells.join('  '))}\n` : this.#table(columns, [shown.cells]),
-    );
+    if (columns.length === 0) return await this.write(`${styledLine(shown.cells.join('  '))}\n`);
+    await this.many(columns, [shown]);
   }
 
   /**
@@ -80,6 +78,8 @@ export class Output {
     let widths: readonly number[] | null = null;
     const flush = async (): Promise<void> => {
       if (waiting.length === 0) return;
+      // Load the table code only now: measuring the width of characters needs 50 ms to set up, at every start.
+      const { columnWidths, tableLine } = await import('./table.ts');
       const first = widths === null;
       const before = widths === null ? columns : widths.map((each) => ' '.repeat(each));
       widths = columnWidths([before, ...waiting], width);
@@ -110,14 +110,6 @@ export class Output {
 
   async #rawLine(raw: string | Uint8Array): Promise<void> {
     await this.write(typeof raw === 'string' ? `${raw}\n` : Buffer.concat([raw, Buffer.from('\n')]));
-  }
-
-  #table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
-    const widths = columnWidths([columns, ...rows], this.width);
-    const lines = rows.map((row) => tableLine(row, widths, this.width));
-    return [this.#header(tableLine(columns, widths, this.width)), ...lines]
-      .map((line) => `${line}\n`)
-      .join('');
   }
 
   #header(line: string): string {
