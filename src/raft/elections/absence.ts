@@ -29,9 +29,9 @@ export function noticeAbsence(core: Core, now: Millis): void {
   if (lateMs < heartbeatMs) return;
   if (core.role.kind === 'leader' && lateMs >= electionTimeoutMaxMs) return;
   const listensMs = LISTENS_HEARTBEATS * heartbeatMs;
-  const heardSince = core.leaderHeardAt > core.listensUntil - listensMs;
-  if (!heardSince && now - core.listensUntil < electionTimeoutMaxMs) return;
-  core.listensUntil = now + listensMs;
+  const heardSince = core.leaderHeardAt > core.graceUntil - listensMs;
+  if (!heardSince && now - core.graceUntil < electionTimeoutMaxMs) return;
+  core.graceUntil = now + listensMs;
   core.options.explain?.(
     { about: 'election', term: core.term },
     `this process was held up for ${lateMs} ms: it ignores election timeouts for ${listensMs} ms`,

@@ -2,7 +2,7 @@ import { catchUpIfAlone } from './catch-up.ts';
 import type { Candidate, Core } from '../state/core.ts';
 import type { PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from '../contract/message.ts';
 import { isVoter, tally, votersOf } from '../members/quorum.ts';
-import { HINT_HEARTBEATS, restartElectionTimer, scheduleHint } from './timing.ts';
+import { EARLY_ELECTION_HEARTBEATS, restartElectionTimer, scheduleEarlyElection } from './timing.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './transitions.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
@@ -15,34 +15,34 @@ const LATE_ELECTION_TIMEOUTS = 3;
 
 /** Starts a pre-vote if an election deadline has passed. Called on each `wake` unless this node leads. */
 export function onElectionTimer(core: Core, now: Millis): void {
-  const hinted = core.hintDeadline !== null && now >= core.hintDeadline;
-  if (!hinted && now < Math.max(core.electionDeadline, core.listensUntil)) return;
-  core.hintDeadline = null;
+  const isEarlyDue = core.earlyDeadline !== null && now >= core.earlyDeadline;
+  if (!isEarlyDue && now < Math.max(core.electionDeadline, core.graceUntil)) return;
+  core.earlyDeadline = null;
   if (core.role.kind === 'candidate') learnFromSilence(core, core.role, now);
   // A node that has just started tries an election as soon as it is connected to a quorum, before its election timeout.
   // Do not restart the election timer for that early attempt: if the peers are not ready to vote yet, the regular
   // attempt should still happen on time.
-  const isEarly = core.met !== null && now < core.electionDeadline;
-  core.met = null;
-  if (!isEarly) restartElectionTimer(core, now);
+  const isStartupAttempt = core.startupPeers !== null && now < core.electionDeadline;
+  core.startupPeers = null;
+  if (!isStartupAttempt) restartElectionTimer(core, now);
   const { explain } = core.options;
   const { term, leader: peer } = core;
   const obstacle = obstacleToCampaign(core, now) ?? unwrittenVote(core);
   if (obstacle !== null) return explain?.({ about: 'election', term, peer }, `no election: ${obstacle}`);
   explain?.(
     { about: 'election', term, peer },
-    `pre-vote begins: ${reasonToStand(core, hinted, isEarly, now)}`,
+    `pre-vote begins: ${reasonToCampaign(core, isEarlyDue, isStartupAttempt, now)}`,
   );
-  if (!isEarly) core.roundsAlone += 1;
+  if (!isStartupAttempt) core.roundsAlone += 1;
   becomePreCandidate(core, now);
   countPreVotes(core, now);
 }
 
-function reasonToStand(core: Core, hinted: boolean, isEarly: boolean, now: Millis): string {
-  if (isEarly) return 'a majority is connected, and no leader was heard since the start';
+function reasonToCampaign(core: Core, isEarlyDue: boolean, isStartupAttempt: boolean, now: Millis): string {
+  if (isStartupAttempt) return 'a majority is connected, and no leader was heard since the start';
   if (core.leader === null) return `there is no leader, attempt ${core.roundsAlone + 1}`;
   const silentMs = now - core.leaderHeardAt;
-  if (hinted) return `the connection to the leader, last heard ${silentMs} ms ago, is closed`;
+  if (isEarlyDue) return `the connection to the leader, last heard ${silentMs} ms ago, is closed`;
   return `the leader was last heard ${silentMs} ms ago`;
 }
 
@@ -76,8 +76,8 @@ function unwrittenVote(core: Core): string | null {
  * disks are presumably slower than this node's disk (pace.ts).
  */
 function learnFromSilence(core: Core, role: Candidate, now: Millis): void {
-  const silent = role.asked && role.willing.some((id) => !role.votes.has(id));
-  if (silent) core.pace.observe(now - role.standsSince, now);
+  const silent = role.asked && role.preVoters.some((id) => !role.votes.has(id));
+  if (silent) core.pace.observe(now - role.voteDurableAt, now);
 }
 
 /**
@@ -92,7 +92,7 @@ function learnFromSilence(core: Core, role: Candidate, now: Millis): void {
 export function reasonToKeepLeader(core: Core, asker: MemberId, now: Millis): string | null {
   if (core.role.kind === 'leader') return 'this node leads';
   if (core.leader === null || core.leader === asker || core.linksDown.has(core.leader)) return null;
-  if (now < core.listensUntil) return 'this process was held up, and has messages of the leader to read';
+  if (now < core.graceUntil) return 'this process was held up, and has messages of the leader to read';
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = core.options;
   const isLate =
     core.role.kind === 'follower' &&
@@ -110,25 +110,25 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
   const { term, from: peer } = message;
   const hindrance =
     term > core.term ? reasonToKeepLeader(core, peer, now) : `this node is in term ${core.term} already`;
-  const free = hindrance === null;
+  const mayHelp = hindrance === null;
   const refusal = hindrance ?? olderLog(core, message.last);
   const granted = refusal === null;
   core.options.explain?.(
     { about: 'election', term, peer },
     granted ? 'pre-vote granted' : `pre-vote refused: ${refusal}`,
   );
-  if (granted && core.hintDeadline !== null) scheduleHint(core, HINT_HEARTBEATS, now);
+  if (granted && core.earlyDeadline !== null) scheduleEarlyElection(core, EARLY_ELECTION_HEARTBEATS, now);
   core.outbox.push({
     type: 'preVoteReply',
     from: core.id,
     to: message.from,
     term: granted ? message.term : core.term,
     granted,
-    ahead: free && !granted ? core.log.last : null,
+    ahead: mayHelp && !granted ? core.log.last : null,
   });
   // If this node is a pre-candidate too and has the newer log, the sender would grant it a pre-vote. Ask the sender now
   // instead of in the next round, because the sender may have missed this round's first request.
-  if (free && !granted && core.role.kind === 'preCandidate') askForPreVote(core, message.from);
+  if (mayHelp && !granted && core.role.kind === 'preCandidate') askForPreVote(core, message.from);
   if (!granted || !givesWay(core, peer)) return;
   core.options.explain?.({ about: 'election', term, peer }, 'pre-vote withdrawn: the peer goes first');
   becomeFollower(core, core.term, null, now);
@@ -149,6 +149,7 @@ function givesWay({ role, term, gaveWayIn, id }: Core, asker: MemberId): boolean
 
 export function onPreVoteReply(core: Core, message: PreVoteReply, now: Millis): void {
   if (core.role.kind !== 'preCandidate') return;
+  // A grant carries the proposed term, and a refusal the sender's own term. Ignore replies to a round for another term.
   if (message.granted !== (message.term === core.term + 1)) return;
   if (message.ahead !== null && core.log.isAtLeast(message.ahead)) return; // Stale refusal: we have caught up.
   explainReply(core, message, 'pre-vote');
@@ -182,9 +183,9 @@ export function onVote(core: Core, message: Vote, now: Millis): void {
   if (refusal !== null) return refuseVote(core, peer);
   const follower = role.kind === 'follower' ? role : becomeFollower(core, core.term, null, now);
   core.votedFor = message.from;
-  core.met = null;
+  core.startupPeers = null;
   follower.voteOwedTo = message.from;
-  core.hintDeadline = null;
+  core.earlyDeadline = null;
   restartElectionTimer(core, now);
 }
 
@@ -240,9 +241,9 @@ export function onVoteDurable(core: Core, now: Millis): void {
     return restartElectionTimer(core, now);
   }
   if (role.kind !== 'candidate' || !voteIsDurable(core, core.id) || role.votes.has(core.id)) return;
-  role.standsSince = now;
+  role.voteDurableAt = now;
   restartElectionTimer(core, now);
-  core.electionDeadline += role.askedForMs;
+  core.electionDeadline += role.preVoteMs;
   role.votes.set(core.id, true);
   countVotes(core, role, now);
 }

@@ -1,5 +1,5 @@
 import type { Core, Follower } from '../state/core.ts';
-import { HINT_HEARTBEATS, restartElectionTimer, scheduleHint } from './timing.ts';
+import { EARLY_ELECTION_HEARTBEATS, restartElectionTimer, scheduleEarlyElection } from './timing.ts';
 import { becomeFollower } from './transitions.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
@@ -18,12 +18,12 @@ export function hearLeader(core: Core, leader: MemberId, now: Millis): Follower 
   if (core.leaderHeardIn === core.term) core.silences.ended(now - core.leaderHeardAt, now);
   core.leaderHeardAt = now;
   core.leaderHeardIn = core.term;
-  core.met = null;
+  core.startupPeers = null;
   core.roundsAlone = 0;
   restartElectionTimer(core, now);
   // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise
   // the normal election timeout applies.
-  if (core.linksDown.has(leader)) scheduleHint(core, HINT_HEARTBEATS, now);
-  else core.hintDeadline = null;
+  if (core.linksDown.has(leader)) scheduleEarlyElection(core, EARLY_ELECTION_HEARTBEATS, now);
+  else core.earlyDeadline = null;
   return follower;
 }

@@ -1,7 +1,7 @@
 import type { Core } from '../state/core.ts';
 import { hearLeader } from './leader-contact.ts';
 import { isQuorum, votersOf } from '../members/quorum.ts';
-import { HINT_HEARTBEATS, scheduleHint } from './timing.ts';
+import { EARLY_ELECTION_HEARTBEATS, scheduleEarlyElection } from './timing.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
@@ -18,7 +18,7 @@ import type { MemberId, Millis } from '../contract/types.ts';
 export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): void {
   if (up) {
     core.linksDown.delete(peer);
-    if (core.met !== null) meet(core, core.met, peer, now);
+    if (core.startupPeers !== null) noteStartupPeer(core, core.startupPeers, peer, now);
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
     // Search for the point where the logs match, starting after the peer's `match` index but never within the compacted
@@ -29,19 +29,19 @@ export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): vo
   }
   if (core.linksDown.has(peer)) return;
   core.linksDown.add(peer);
-  if (core.role.kind === 'follower' && core.leader === peer) scheduleHint(core, 0, now);
+  if (core.role.kind === 'follower' && core.leader === peer) scheduleEarlyElection(core, 0, now);
 }
 
 /**
  * Records a peer that connected after startup, and schedules an early election once a quorum is connected. The voters'
  * attempts are one heartbeat interval apart, so that they do not split the votes.
  */
-function meet(core: Core, met: Set<MemberId>, peer: MemberId, now: Millis): void {
+function noteStartupPeer(core: Core, connected: Set<MemberId>, peer: MemberId, now: Millis): void {
   const { membership } = core.log;
-  met.add(peer);
+  connected.add(peer);
   const turn = votersOf(membership).indexOf(core.id);
-  const areEnough = isQuorum(membership, (id) => id === core.id || met.has(id));
-  if (turn >= 0 && areEnough) scheduleHint(core, HINT_HEARTBEATS + turn, now);
+  const areEnough = isQuorum(membership, (id) => id === core.id || connected.has(id));
+  if (turn >= 0 && areEnough) scheduleEarlyElection(core, EARLY_ELECTION_HEARTBEATS + turn, now);
 }
 
 /**

@@ -14,7 +14,7 @@ export const GRAY_ELECTION_TIMEOUTS = 3;
  * although its own connection to the leader is closed. Heartbeats can keep arriving on a second connection, which the
  * leader opened. The value is above 1, so that the next heartbeat arrives in time to postpone the election.
  */
-export const HINT_HEARTBEATS = 2;
+export const EARLY_ELECTION_HEARTBEATS = 2;
 
 /**
  * Restarts the election timer with a random timeout, so that followers do not time out together (Raft §5.2):
@@ -48,9 +48,9 @@ export function draw(core: Core, span: Millis): Millis {
  * Schedules an election attempt ahead of the election timeout, after `heartbeats` heartbeat intervals. A random delay
  * of up to one more interval keeps two followers from starting at the same time.
  */
-export function scheduleHint(core: Core, heartbeats: number, now: Millis): void {
+export function scheduleEarlyElection(core: Core, heartbeats: number, now: Millis): void {
   const { heartbeatMs } = core.options;
-  core.hintDeadline = now + heartbeats * heartbeatMs + draw(core, heartbeatMs);
+  core.earlyDeadline = now + heartbeats * heartbeatMs + draw(core, heartbeatMs);
 }
 
 /**
@@ -62,13 +62,13 @@ export function nextWake(core: Core, now: Millis): Millis {
   let at = Math.min(now + electionTimeoutMaxMs, core.handover?.deadline ?? Infinity);
   const { role } = core;
   if (role.kind !== 'leader') {
-    return Math.min(at, Math.max(core.electionDeadline, core.listensUntil), core.hintDeadline ?? Infinity);
+    return Math.min(at, Math.max(core.electionDeadline, core.graceUntil), core.earlyDeadline ?? Infinity);
   }
   for (const peer of role.peers.values()) {
     at = Math.min(at, peer.sentAt + heartbeatMs, commitDueAt(core, peer));
     if (peer.readSeqSent < role.reads.latest) at = Math.min(at, hedgeAt(core, role, now));
   }
-  if (role.peers.size > 0) at = Math.min(at, Math.max(role.quorumDeadline, core.listensUntil));
+  if (role.peers.size > 0) at = Math.min(at, Math.max(role.quorumDeadline, core.graceUntil));
   return core.handover === null ? Math.min(at, stuckAt(core, role)) : at;
 }
 

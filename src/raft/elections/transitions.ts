@@ -43,7 +43,7 @@ export function becomeFollower(core: Core, term: Term, leader: MemberId | null, 
   if (term > core.term) core.votedFor = null;
   core.term = term;
   core.leader = leader;
-  core.hintDeadline = null;
+  core.earlyDeadline = null;
   if (core.role.kind === 'leader') leaveLeadership(core, core.role, now);
   const follower = newFollower(now);
   core.role = follower;
@@ -57,7 +57,7 @@ export function becomeFollower(core: Core, term: Term, leader: MemberId | null, 
 export function becomePreCandidate(core: Core, now: Millis): PreCandidate {
   invariant(core.role.kind !== 'leader', 'a leader does not campaign');
   core.leader = null;
-  core.hintDeadline = null;
+  core.earlyDeadline = null;
   const role: PreCandidate = {
     kind: 'preCandidate',
     since: core.role.kind === 'preCandidate' ? core.role.since : now,
@@ -73,11 +73,11 @@ export function becomePreCandidate(core: Core, now: Millis): PreCandidate {
 export function becomeCandidate(
   core: Core,
   reason: Candidate['reason'],
-  willing: readonly MemberId[],
+  preVoters: readonly MemberId[],
   now: Millis,
 ): Candidate {
   invariant(core.role.kind !== 'leader', 'a leader does not campaign');
-  const askedForMs = core.role.kind === 'preCandidate' ? distanceMs(core, core.role.since, now) : 0;
+  const preVoteMs = core.role.kind === 'preCandidate' ? distanceMs(core, core.role.since, now) : 0;
   core.term += 1;
   core.options.explain?.(
     { about: 'election', term: core.term },
@@ -86,16 +86,16 @@ export function becomeCandidate(
   if (reason === 'transfer') core.handoverTerm = core.term;
   core.votedFor = core.id;
   core.leader = null;
-  core.hintDeadline = null;
+  core.earlyDeadline = null;
   restartElectionTimer(core, now);
   const role: Candidate = {
     kind: 'candidate',
     reason,
     votes: new Map(),
     asked: false,
-    standsSince: now,
-    askedForMs,
-    willing,
+    voteDurableAt: now,
+    preVoteMs,
+    preVoters,
   };
   core.role = role;
   return role;
@@ -110,7 +110,7 @@ export function becomeLeader(core: Core, now: Millis): Leader {
   invariant(core.role.kind === 'candidate', 'only a candidate becomes leader');
   // Extend the first CheckQuorum deadline by the time that the election took: distant or slow peers need as long to
   // answer an append as they needed to vote.
-  const ballotMs = distanceMs(core, core.role.standsSince, now);
+  const ballotMs = distanceMs(core, core.role.voteDurableAt, now);
   invariant(durable.term === core.term && durable.votedFor === core.id, 'a leader has its own vote on disk');
   const noopIndex = core.log.lastIndex + 1;
   core.log.append({ kind: 'noop', index: noopIndex, term: core.term });

@@ -16,7 +16,7 @@ type Proposal = Extract<Input, { type: 'propose' }>;
  * leader whose process was paused steps down before it sends anything.
  */
 export function checkQuorum(core: Core, leader: Leader, now: Millis): void {
-  if (now < Math.max(leader.quorumDeadline, core.listensUntil)) return;
+  if (now < Math.max(leader.quorumDeadline, core.graceUntil)) return;
   leader.quorumDeadline =
     quorumContact(core, leader, now) + core.options.electionTimeoutMaxMs * core.silences.patience(now);
   if (now < leader.quorumDeadline) return;
@@ -64,7 +64,7 @@ export function onAppendReply(core: Core, message: AppendReply, now: Millis): vo
     peer.accepted(result.match, now);
     // If the peer acknowledges new entries while more are in flight, record it as alive now. Normally the time of
     // contact is derived from the append's send time, but that time is too old when appends queue up on a slow link.
-    if (hasMore && peer.inFlight > 0 && now >= core.listensUntil) peer.contactAt = now;
+    if (hasMore && peer.inFlight > 0 && now >= core.graceUntil) peer.contactAt = now;
     advanceCommit(core, role, now);
   } else {
     onRejected(core, peer, result);

@@ -43,17 +43,17 @@ export interface Core {
    */
   wakeAt: Millis;
   /** Election and quorum timeouts are ignored until this time, because this process was paused (absence.ts). */
-  listensUntil: Millis;
+  graceUntil: Millis;
   /**
    * When to try an election ahead of the election timeout, or null. Set when the connection to the leader closes, or
    * when a starting node becomes connected to a quorum.
    */
-  hintDeadline: Millis | null;
+  earlyDeadline: Millis | null;
   /**
    * The peers that have connected since startup. Once they form a quorum, this node schedules an early election. Null
    * after this node has heard from a leader, voted or tried an election.
    */
-  met: Set<MemberId> | null;
+  startupPeers: Set<MemberId> | null;
   /** Pre-vote rounds that this node has started since it last heard a leader. */
   roundsAlone: number;
   /** The last term in which this node abandoned its pre-vote in favour of another node (election.ts). */
@@ -159,14 +159,14 @@ export interface Candidate {
   readonly votes: Map<MemberId, boolean>;
   asked: boolean;
   /** When this node's own vote became durable, which allowed it to send its vote requests. */
-  standsSince: Millis;
+  voteDurableAt: Millis;
   /**
    * How long the pre-vote took, capped at an election timeout. The candidate's election timeout is extended by this
    * time, because the votes will take about as long.
    */
-  readonly askedForMs: Millis;
+  readonly preVoteMs: Millis;
   /** Peers that granted the pre-vote; empty after a leadership transfer. */
-  readonly willing: readonly MemberId[];
+  readonly preVoters: readonly MemberId[];
 }
 
 export interface Leader {

@@ -19,9 +19,9 @@ export function fingerprintOf(core: Core, now: Millis): string {
       core.leaderHeardIn === core.term,
       core.electionDeadline - now,
       age(core.wakeAt),
-      age(core.listensUntil),
-      core.hintDeadline === null ? null : core.hintDeadline - now,
-      core.met === null ? null : [...core.met].toSorted(),
+      age(core.graceUntil),
+      core.earlyDeadline === null ? null : core.earlyDeadline - now,
+      core.startupPeers === null ? null : [...core.startupPeers].toSorted(),
     ],
     [
       Math.min(core.roundsAlone, 2),
@@ -62,8 +62,8 @@ function insideOf(role: RoleState, age: Age): unknown {
         role.reason,
         sorted(role.votes),
         role.asked,
-        age(role.standsSince),
-        role.askedForMs,
+        age(role.voteDurableAt),
+        role.preVoteMs,
         silent(role),
       ];
     case 'leader':
@@ -92,6 +92,6 @@ function sorted(map: ReadonlyMap<string, unknown>): unknown {
 }
 
 /** Returns the peers that granted the pre-vote and have not answered the vote request yet, sorted. */
-function silent({ willing, votes }: Candidate): unknown {
-  return willing.filter((id) => !votes.has(id)).toSorted();
+function silent({ preVoters, votes }: Candidate): unknown {
+  return preVoters.filter((id) => !votes.has(id)).toSorted();
 }
