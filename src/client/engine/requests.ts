@@ -252,8 +252,8 @@ export class Requests {
     if (routes.links.length === 0) return;
     for (const request of this.waiting.order.follow(routes, this.#open))
       this.#overtaking.markUnknown(request);
-    for (const line of this.waiting.lines(() => hasNumbers(this.sessions))) {
-      for (const request of line) {
+    for (const queue of this.waiting.queues(() => hasNumbers(this.sessions))) {
+      for (const request of queue) {
         if (this.waiting.isHeldBack(request)) continue;
         const link = route(request, routes);
         if (link === null) break;

@@ -139,7 +139,7 @@ export class Admission {
    * although there was a leader.
    */
   ended(request: ClientRequest): void {
-    if (!waitsInLine(request)) return;
+    if (!isQueued(request)) return;
     const { kind, takenAt, deadline } = request;
     const patienceMs = deadline - takenAt;
     if (patienceMs < PATIENCE_MS_MIN) return;
@@ -152,7 +152,7 @@ export class Admission {
  * Returns true if the request's latency is a measure of the node's load. Returns false for writes that have priority
  * and for reads that need no leader, because those requests bypass the queues.
  */
-function waitsInLine(request: ClientRequest): boolean {
+function isQueued(request: ClientRequest): boolean {
   return request.kind === 'write' ? isDeferrable(request.operation) : request.level === 'linearizable';
 }
 

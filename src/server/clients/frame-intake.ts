@@ -59,7 +59,7 @@ interface Backlog {
  * The connections of one caller that have undecoded frames. Each map is a round-robin queue: its first connection is
  * served next.
  */
-interface Line {
+interface CallerQueues {
   readonly small: Map<FrameSource, Backlog>;
   readonly others: Map<FrameSource, Backlog>;
 }
@@ -76,7 +76,7 @@ export class FrameIntake {
   #spentByAll = 0;
   #spent = new Map<Caller, number>();
   /** The callers that have undecoded frames, in round-robin order: the first caller is served next. */
-  readonly #lines = new Map<Caller, Line>();
+  readonly #byCaller = new Map<Caller, CallerQueues>();
   #cancelNext: Cancel | null = null;
   /** When `#next`, which decodes the waiting frames, was last scheduled. Used to measure how long a backlog lasts. */
   #scheduledAt = 0;
@@ -98,8 +98,8 @@ export class FrameIntake {
     if (!opened.ok) return this.#condemn(source, opened.reason);
     this.#notePresent(source.caller);
     this.pauses.noteFrame(source.caller);
-    const line = this.#lines.get(source.caller);
-    const waiting = line?.small.get(source) ?? line?.others.get(source);
+    const queues = this.#byCaller.get(source.caller);
+    const waiting = queues?.small.get(source) ?? queues?.others.get(source);
     if (waiting !== undefined) {
       waiting.frames.push(opened.value);
       waiting.bytes += data.length;
@@ -110,7 +110,7 @@ export class FrameIntake {
     if (isRead) this.#read(source, backlog);
     if (backlog.frames.length === 0) return;
     source.waits(data.length);
-    const { small, others } = line ?? this.#newLine(source.caller);
+    const { small, others } = queues ?? this.#newQueues(source.caller);
     (data.length <= SMALL_BYTES && !isRead ? small : others).set(source, backlog);
     this.#scheduleNext();
   }
@@ -121,10 +121,10 @@ export class FrameIntake {
     this.#cancelNext = this.#clock.endOfTurn(this.#next);
   };
 
-  #newLine(caller: Caller): Line {
-    const line: Line = { small: new Map(), others: new Map() };
-    this.#lines.set(caller, line);
-    return line;
+  #newQueues(caller: Caller): CallerQueues {
+    const queues: CallerQueues = { small: new Map(), others: new Map() };
+    this.#byCaller.set(caller, queues);
+    return queues;
   }
 
   /** Resets the decoding budget and forgets inactive callers. Called at the end of each event-loop turn. */
@@ -148,16 +148,16 @@ export class FrameIntake {
 
   /** Drops the waiting frames of a connection that is closed. */
   forget(source: FrameSource): void {
-    const line = this.#lines.get(source.caller);
-    line?.small.delete(source);
-    line?.others.delete(source);
+    const queues = this.#byCaller.get(source.caller);
+    queues?.small.delete(source);
+    queues?.others.delete(source);
   }
 
   close(): void {
     this.pauses.end();
     this.#cancelNext?.();
     this.#cancelNext = null;
-    this.#lines.clear();
+    this.#byCaller.clear();
   }
 
   #hasRoomFor(caller: Caller): boolean {
@@ -173,22 +173,22 @@ export class FrameIntake {
     this.#cancelNext = null;
     this.turned();
     // A caller that still has frames after being served is moved to the end of the map, so this loop visits it again.
-    for (const [caller, line] of this.#lines) {
+    for (const [caller, queues] of this.#byCaller) {
       if (!this.#hasRoomFor(caller)) continue;
-      this.#lines.delete(caller);
-      this.#serveFirst(line, line.small);
-      this.#serveFirst(line, line.others);
-      if (line.small.size + line.others.size > 0) this.#lines.set(caller, line);
+      this.#byCaller.delete(caller);
+      this.#serveFirst(queues, queues.small);
+      this.#serveFirst(queues, queues.others);
+      if (queues.small.size + queues.others.size > 0) this.#byCaller.set(caller, queues);
     }
     const turnMs = this.#clock.now() - this.#scheduledAt;
-    for (const caller of this.#lines.keys()) {
+    for (const caller of this.#byCaller.keys()) {
       if (this.#spent.has(caller)) this.pauses.noteBacklog(caller, turnMs);
       if (this.pauses.isPaused(caller)) this.pauses.afterPause(this.#scheduleNext);
       else this.#scheduleNext();
     }
   };
 
-  #serveFirst({ others }: Line, connections: Map<FrameSource, Backlog>): void {
+  #serveFirst({ others }: CallerQueues, connections: Map<FrameSource, Backlog>): void {
     const [first] = connections;
     if (first === undefined || !this.#hasRoomFor(first[0].caller)) return;
     const [source, backlog] = first;

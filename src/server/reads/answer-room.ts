@@ -13,7 +13,7 @@
  */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { AnswerMemory, ConnectionId } from '../contract/loop-io.ts';
-import { lineOf, ReadLines } from './read-lines.ts';
+import { queueOf, ReadQueues } from './read-queues.ts';
 import type { ReadRequest, Sender } from '../contract/requests.ts';
 import { TurnBytes } from './turn-bytes.ts';
 import type { WaitingList } from '../contract/waiting-list.ts';
@@ -28,9 +28,9 @@ const COUNTED_BYTES = 1024;
 export class AnswerRoom {
   readonly #turn = new TurnBytes({ all: 8 * MIB, each: MIB });
   /** The waiting reads of clients that have not been served since they began to wait. */
-  readonly #newcomers: ReadLines;
+  readonly #newcomers: ReadQueues;
   /** The waiting reads of clients that have been served at least once since they began to wait. */
-  readonly #others: ReadLines;
+  readonly #others: ReadQueues;
   /** The waiting reads of slow clients, whose connections do not drain the answers already sent (backpressure). */
   readonly #slow = new Map<ConnectionId, WaitingList<ReadRequest>>();
   readonly #memory: AnswerMemory;
@@ -38,8 +38,8 @@ export class AnswerRoom {
   #isHeldBack = false;
 
   constructor(memory: AnswerMemory, weights?: CallerWeights) {
-    this.#newcomers = new ReadLines(weights);
-    this.#others = new ReadLines(weights);
+    this.#newcomers = new ReadQueues(weights);
+    this.#others = new ReadQueues(weights);
     this.#memory = memory;
   }
 
@@ -63,9 +63,9 @@ export class AnswerRoom {
 
   wait(request: ReadRequest): void {
     this.#isHeldBack = false;
-    const line = this.#slow.get(request.connection) ?? this.#others.lineOf(request);
-    if (line === undefined) this.#newcomers.push(request);
-    else line.push(request);
+    const queue = this.#slow.get(request.connection) ?? this.#others.queueOf(request);
+    if (queue === undefined) this.#newcomers.push(request);
+    else queue.push(request);
   }
 
   /**
@@ -74,31 +74,31 @@ export class AnswerRoom {
   turn(answer: (request: ReadRequest) => void): void {
     this.#turn.begin();
     if (!this.#isWaitedFor) return;
-    const serves = (lines: ReadLines): boolean => this.#serveFirst(lines, answer);
+    const serves = (queues: ReadQueues): boolean => this.#serveFirst(queues, answer);
     // Alternate between new and already served clients, so that neither group can starve the other.
     while ([this.#newcomers, this.#others].filter(serves).length > 0);
-    this.#isHeldBack = [this.#newcomers, this.#others].every((lines) => this.#firstOf(lines) === null);
+    this.#isHeldBack = [this.#newcomers, this.#others].every((queues) => this.#firstOf(queues) === null);
   }
 
-  #firstOf(lines: ReadLines): Sender | null {
-    return lines.firstOf((caller: Caller) => this.#memory.hasRoomFor(caller));
+  #firstOf(queues: ReadQueues): Sender | null {
+    return queues.firstOf((caller: Caller) => this.#memory.hasRoomFor(caller));
   }
 
   /**
-   * Answers the reads of the first client in the wait queue `lines`. If some of its reads are left over, the client
+   * Answers the reads of the first client in the wait queue `queues`. If some of its reads are left over, the client
    * moves to the back of `#others`. Returns false if no client can be served or the byte limit of this event-loop turn
    * is reached.
    */
-  #serveFirst(lines: ReadLines, answer: (request: ReadRequest) => void): boolean {
-    const first = this.#firstOf(lines);
+  #serveFirst(queues: ReadQueues, answer: (request: ReadRequest) => void): boolean {
+    const first = this.#firstOf(queues);
     if (first === null || !this.has(first)) return false;
-    const requests = lines.take(first)?.takeAll() ?? [];
+    const requests = queues.take(first)?.takeAll() ?? [];
     const left = requests.filter((request) => {
       const hasRoom = this.has(first);
       if (hasRoom) answer(request);
       return !hasRoom;
     });
-    if (left.length > 0) this.#others.add(first, lineOf(left));
+    if (left.length > 0) this.#others.add(first, queueOf(left));
     return true;
   }
 
@@ -117,9 +117,9 @@ export class AnswerRoom {
   }
 
   isSlow(client: Sender, isSlow: boolean): void {
-    const line = this.forget(client) ?? lineOf([]);
-    if (isSlow) this.#slow.set(client.connection, line);
-    else if (line.length > 0) this.#others.add(client, line);
+    const queue = this.forget(client) ?? queueOf([]);
+    if (isSlow) this.#slow.set(client.connection, queue);
+    else if (queue.length > 0) this.#others.add(client, queue);
   }
 
   /** Removes the client from all queues, and returns its waiting reads. */

@@ -9,7 +9,7 @@
 import type { CallerWeights } from '../../kv/contract/caller.ts';
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import { ReadLines } from './read-lines.ts';
+import { ReadQueues } from './read-queues.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 
 /**
@@ -51,7 +51,7 @@ export interface LongRead {
 
 export class LongReads {
   readonly #stepsPerTurn: number;
-  readonly #waiting: ReadLines;
+  readonly #waiting: ReadQueues;
   #current: LongRead | null = null;
   #begunAt: Millis = 0;
   /** Since when the current read has kept committed entries from being applied; null if no entries wait for it. */
@@ -67,7 +67,7 @@ export class LongReads {
 
   /** `stepsPerTurn` is the work that long reads may do in one event-loop turn, in steps of about 2 µs. */
   constructor(stepsPerTurn: number, weights?: CallerWeights) {
-    this.#waiting = new ReadLines(weights);
+    this.#waiting = new ReadQueues(weights);
     this.#stepsPerTurn = stepsPerTurn;
     this.#aheadSteps = stepsPerTurn;
   }
@@ -130,9 +130,9 @@ export class LongReads {
 
   #takeFirst(): ReadRequest | undefined {
     for (let { first } = this.#waiting; first !== null; { first } = this.#waiting) {
-      const line = this.#waiting.take(first);
-      const request = line?.takeFirst();
-      if (line !== undefined && line.length > 0) this.#waiting.add(first, line);
+      const queue = this.#waiting.take(first);
+      const request = queue?.takeFirst();
+      if (queue !== undefined && queue.length > 0) this.#waiting.add(first, queue);
       if (request !== undefined) return request;
     }
     return undefined;

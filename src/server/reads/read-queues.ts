@@ -8,10 +8,10 @@ import type { ConnectionId } from '../contract/loop-io.ts';
 import type { ReadRequest, Sender } from '../contract/requests.ts';
 import { WaitingList } from '../contract/waiting-list.ts';
 
-type Line = WaitingList<ReadRequest>;
+type Queue = WaitingList<ReadRequest>;
 
-export class ReadLines {
-  readonly #turns: CallerTurns<ConnectionId, Line>;
+export class ReadQueues {
+  readonly #turns: CallerTurns<ConnectionId, Queue>;
 
   constructor(weights: CallerWeights | undefined) {
     this.#turns = new CallerTurns(weights);
@@ -32,7 +32,7 @@ export class ReadLines {
     return first === null ? null : { caller: first.caller, connection: first.key };
   }
 
-  lineOf({ caller, connection }: Sender): Line | undefined {
+  queueOf({ caller, connection }: Sender): Queue | undefined {
     return this.#turns.find(caller, connection);
   }
 
@@ -40,24 +40,24 @@ export class ReadLines {
    * Removes and returns the queue of a connection. In the round-robin, this counts as serving the connection's caller
    * once.
    */
-  take({ caller, connection }: Sender): Line | undefined {
+  take({ caller, connection }: Sender): Queue | undefined {
     return this.#turns.take(caller, connection);
   }
 
   /** Adds the queue of a connection behind the other connections of the same caller. */
-  add({ caller, connection }: Sender, line: Line): void {
-    this.#turns.add(caller, connection, line);
+  add({ caller, connection }: Sender, queue: Queue): void {
+    this.#turns.add(caller, connection, queue);
   }
 
   push(request: ReadRequest): void {
-    const line = this.lineOf(request);
-    if (line === undefined) this.add(request, lineOf([request]));
-    else line.push(request);
+    const queue = this.queueOf(request);
+    if (queue === undefined) this.add(request, queueOf([request]));
+    else queue.push(request);
   }
 }
 
-export function lineOf(requests: readonly ReadRequest[]): Line {
-  const line = new WaitingList<ReadRequest>();
-  for (const request of requests) line.push(request);
-  return line;
+export function queueOf(requests: readonly ReadRequest[]): Queue {
+  const queue = new WaitingList<ReadRequest>();
+  for (const request of requests) queue.push(request);
+  return queue;
 }

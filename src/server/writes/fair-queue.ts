@@ -38,12 +38,12 @@ interface Group<T> {
   /** How many more round-robin turns this caller gets before the next caller is served. */
   turnsLeft: number;
   /** The caller's queues, one for each owner (connection). None of them is empty. */
-  readonly lines: Map<unknown, Line<T>>;
+  readonly queues: Map<unknown, OwnerQueue<T>>;
   /** The caller's queues in round-robin order. May include queues that have become empty. */
-  turns: Rotation<Line<T>>;
+  turns: Rotation<OwnerQueue<T>>;
 }
 
-interface Line<T> {
+interface OwnerQueue<T> {
   readonly group: Group<T>;
   readonly owner: unknown;
   items: T[];
@@ -56,7 +56,7 @@ const TURN_BYTES = 64 * 1024;
  * The queue scans for obsolete items after enough new items have arrived. Each call of `take` counts as this many new
  * items, so that scans also happen when nothing arrives.
  */
-const LOOKS_PER_TAKE = 64;
+const SCAN_CREDIT_PER_TAKE = 64;
 
 export class FairQueue<T> {
   readonly #options: FairQueueOptions<T>;
@@ -70,13 +70,13 @@ export class FairQueue<T> {
    * The queues whose first item has changed since the last `take`, in round-robin order. `take` looks for priority
    * items only in these queues, because it has already checked the others.
    */
-  #changed = new Set<Line<T>>();
+  #changed = new Set<OwnerQueue<T>>();
   #length = 0;
   /**
    * The number of items added since the last scan for obsolete items. The next scan is due when this reaches half the
    * number of queued items.
    */
-  #news = 0;
+  #addedSinceScan = 0;
 
   constructor(options: FairQueueOptions<T>) {
     this.#options = options;
@@ -103,8 +103,8 @@ export class FairQueue<T> {
   take(roomBytes: number): readonly T[] {
     if (this.#length === 0) return [];
     if (this.#groups.size === 0 && this.#fits(roomBytes)) return this.takeAll();
-    this.#lineUp();
-    if (2 * this.#news >= this.#length) this.#lookThrough();
+    this.#enqueueFresh();
+    if (2 * this.#addedSinceScan >= this.#length) this.#dropObsolete();
     const taken = this.#takeAhead();
     let leftBytes = roomBytes;
     while (leftBytes > 0 && this.#groups.size > 0) {
@@ -135,13 +135,13 @@ export class FairQueue<T> {
   #takeAhead(): T[] {
     const { goesAhead, isOver } = this.#options;
     const ahead: T[] = [];
-    for (const line of this.#changed) {
-      const { items } = line;
+    for (const queue of this.#changed) {
+      const { items } = queue;
       const others = items.findIndex((item) => !goesAhead(item) && !isOver(item));
       if (others === 0) continue;
       const gone = items.splice(0, others === -1 ? items.length : others);
       this.#length -= gone.length;
-      if (items.length === 0) this.#remove(line);
+      if (items.length === 0) this.#remove(queue);
       for (const item of gone) if (!isOver(item)) ahead.push(item);
     }
     this.#changed = new Set();
@@ -155,21 +155,21 @@ export class FairQueue<T> {
     return bytes <= roomBytes;
   }
 
-  #lineUp(): void {
+  #enqueueFresh(): void {
     const { callerOf, ownerOf } = this.#options;
     for (const item of this.#fresh) {
       const group = this.#groupOf(callerOf(item), item);
       const owner = ownerOf(item);
-      const line = group.lines.get(owner);
-      if (line === undefined) {
+      const queue = group.queues.get(owner);
+      if (queue === undefined) {
         const first = { group, owner, items: [item], creditBytes: 0 };
-        group.lines.set(owner, first);
-        this.#standLast(first);
+        group.queues.set(owner, first);
+        this.#moveToBack(first);
       } else {
-        line.items.push(item);
+        queue.items.push(item);
       }
     }
-    this.#news += this.#fresh.length + LOOKS_PER_TAKE;
+    this.#addedSinceScan += this.#fresh.length + SCAN_CREDIT_PER_TAKE;
     this.#fresh = [];
   }
 
@@ -177,47 +177,47 @@ export class FairQueue<T> {
     const known = this.#groups.get(caller);
     if (known !== undefined) return known;
     const weight = this.#options.weightOf(item);
-    const group: Group<T> = { caller, weight, turnsLeft: weight, lines: new Map(), turns: new Rotation() };
+    const group: Group<T> = { caller, weight, turnsLeft: weight, queues: new Map(), turns: new Rotation() };
     this.#groups.set(caller, group);
     this.#turns.push(group);
     return group;
   }
 
   /** Removes an empty queue. */
-  #remove({ group, owner }: Line<T>): void {
-    group.lines.delete(owner);
-    if (group.lines.size === 0) this.#groups.delete(group.caller);
+  #remove({ group, owner }: OwnerQueue<T>): void {
+    group.queues.delete(owner);
+    if (group.queues.size === 0) this.#groups.delete(group.caller);
   }
 
   /** Puts a queue last in its caller's round-robin order, and records that the queue has a new first item. */
-  #standLast(line: Line<T>): void {
-    line.group.turns.push(line);
-    this.#changed.delete(line);
-    this.#changed.add(line);
+  #moveToBack(queue: OwnerQueue<T>): void {
+    queue.group.turns.push(queue);
+    this.#changed.delete(queue);
+    this.#changed.add(queue);
   }
 
   /** Drops all obsolete items (`isOver`), and the queues that become empty. */
-  #lookThrough(): void {
+  #dropObsolete(): void {
     const { isOver } = this.#options;
-    const lines = this.#inTurn();
+    const queues = this.#inTurn();
     const changed = this.#changed;
     this.#changed = new Set();
-    for (const line of lines) {
-      const { items } = line;
+    for (const queue of queues) {
+      const { items } = queue;
       const isShorter = items.some(isOver);
-      if (isShorter) line.items = items.filter((item) => !isOver(item));
-      this.#length -= items.length - line.items.length;
-      if (line.items.length === 0) this.#remove(line);
-      else if (isShorter || changed.has(line)) this.#changed.add(line);
+      if (isShorter) queue.items = items.filter((item) => !isOver(item));
+      this.#length -= items.length - queue.items.length;
+      if (queue.items.length === 0) this.#remove(queue);
+      else if (isShorter || changed.has(queue)) this.#changed.add(queue);
     }
-    this.#turns = new Rotation(this.#turns.all.filter((group) => group.lines.size > 0));
+    this.#turns = new Rotation(this.#turns.all.filter((group) => group.queues.size > 0));
     for (const group of this.#turns.all) {
       group.turns = new Rotation(group.turns.all.filter(({ items }) => items.length > 0));
     }
-    this.#news = 0;
+    this.#addedSinceScan = 0;
   }
 
-  #inTurn(): Line<T>[] {
+  #inTurn(): OwnerQueue<T>[] {
     return this.#turns.all.flatMap(({ turns }) => turns.all).filter(({ items }) => items.length > 0);
   }
 
@@ -230,40 +230,40 @@ export class FairQueue<T> {
     const group = this.#turns.first;
     if (group === undefined) return [];
     group.turnsLeft -= 1;
-    if (group.turnsLeft === 0 || group.lines.size === 0) this.#turns.shift();
-    if (group.lines.size === 0) return [];
+    if (group.turnsLeft === 0 || group.queues.size === 0) this.#turns.shift();
+    if (group.queues.size === 0) return [];
     if (group.turnsLeft === 0) {
       group.turnsLeft = group.weight;
       this.#turns.push(group);
     }
-    const line = group.turns.shift();
-    if (line === undefined || line.items.length === 0) return [];
+    const queue = group.turns.shift();
+    if (queue === undefined || queue.items.length === 0) return [];
     const taken: T[] = [];
     let leftBytes = roomBytes;
     let count = 0;
-    line.creditBytes += TURN_BYTES;
-    for (const item of line.items) {
+    queue.creditBytes += TURN_BYTES;
+    for (const item of queue.items) {
       if (!isOver(item)) {
         const bytes = bytesOf(item);
         const before = taken.at(-1);
-        const isLate = leftBytes <= 0 || bytes > line.creditBytes;
+        const isLate = leftBytes <= 0 || bytes > queue.creditBytes;
         if (isLate && (before === undefined || !goesWith(item, before))) break;
-        line.creditBytes -= bytes;
+        queue.creditBytes -= bytes;
         leftBytes -= bytes;
         taken.push(item);
       }
       count += 1;
     }
-    line.items.splice(0, count);
+    queue.items.splice(0, count);
     this.#length -= count;
-    const [next] = line.items;
+    const [next] = queue.items;
     if (next !== undefined) {
       // Cap the deficit counter at the size of the next item, so that it does not grow while the queue is blocked.
-      line.creditBytes = Math.min(line.creditBytes, bytesOf(next));
-      this.#standLast(line);
+      queue.creditBytes = Math.min(queue.creditBytes, bytesOf(next));
+      this.#moveToBack(queue);
     } else {
-      this.#remove(line);
-      this.#changed.delete(line);
+      this.#remove(queue);
+      this.#changed.delete(queue);
     }
     return taken;
   }

@@ -270,7 +270,7 @@ test('a frame with an invalid part is refused before any of its messages is proc
   const client = new Client();
   const flawed = costly.slice(0, -1);
   intake.frames.receive(client, flawed);
-  expect(client.condemned).toEqual(['the frame ends in the middle']);
+  expect(client.condemned).toEqual(['the frame is truncated']);
   expect(client.heard).toHaveLength(0);
 });
 

@@ -17,12 +17,12 @@ import type { Millis } from '../rules/timing.ts';
  * The state of one key: its blockers (earlier writes that await a retry or are in flight on another connection), and
  * the later writes that wait for the blockers.
  */
-interface Line {
+interface BlockedKey {
   readonly blockers: Set<Request>;
   /** Later writes to the key that were never sent. They stay here until `blockers` is empty. */
   readonly waiting: Lane;
   /** The time of the latest retry that was scheduled for the writes in `blockers`. */
-  goesAt: Millis;
+  retryAt: Millis;
 }
 
 export class KeyOrder {
@@ -33,7 +33,7 @@ export class KeyOrder {
    */
   #way: LeaderView | null = null;
   /** The keys whose new writes must wait for earlier writes. `letGo` removes a key once the wait is over. */
-  readonly #lines = new Map<string, Line>();
+  readonly #keys = new Map<string, BlockedKey>();
   /**
    * Keys whose later writes no longer have to wait for earlier writes. The next call of `letGo` releases the waiting
    * writes.
@@ -69,10 +69,10 @@ export class KeyOrder {
     if (request.bestError?.code === 'NO_SPACE') return this.unblock(request);
     const key = keyOf(request);
     if (key === null) return;
-    const line = this.#lines.get(key);
-    if (line === undefined)
-      this.#lines.set(key, { blockers: new Set([request]), waiting: new Lane(), goesAt: 0 });
-    else line.blockers.add(request);
+    const state = this.#keys.get(key);
+    if (state === undefined)
+      this.#keys.set(key, { blockers: new Set([request]), waiting: new Lane(), retryAt: 0 });
+    else state.blockers.add(request);
   }
 
   /**
@@ -80,16 +80,16 @@ export class KeyOrder {
    * write whose timer fired earlier would have to wait for those retries, and would have no timer left to wake it.
    */
   turnOf(request: Request, at: Millis): Millis {
-    const line = this.#lines.get(keyOf(request) ?? '');
-    if (line?.blockers.has(request) !== true) return at;
-    line.goesAt = Math.max(line.goesAt, at);
-    return line.goesAt;
+    const state = this.#keys.get(keyOf(request) ?? '');
+    if (state?.blockers.has(request) !== true) return at;
+    state.retryAt = Math.max(state.retryAt, at);
+    return state.retryAt;
   }
 
   unblock(request: Request): void {
-    if (this.#lines.size === 0) return;
+    if (this.#keys.size === 0) return;
     const key = keyOf(request) ?? '';
-    const blockers = this.#lines.get(key)?.blockers;
+    const blockers = this.#keys.get(key)?.blockers;
     if (blockers?.delete(request) === true && blockers.size === 0) this.#free.push(key);
   }
 
@@ -98,14 +98,14 @@ export class KeyOrder {
    * a separate queue for that key.
    */
   holds(request: Request): boolean {
-    const line = this.#lines.size === 0 ? undefined : this.#lines.get(keyOf(request) ?? '');
-    if (line === undefined) return false;
+    const state = this.#keys.size === 0 ? undefined : this.#keys.get(keyOf(request) ?? '');
+    if (state === undefined) return false;
     if (request.attempts === 0) {
       request.lane?.remove(request);
-      line.waiting.push(request);
+      state.waiting.push(request);
       return true;
     }
-    for (const blocker of line.blockers) if (isAwaited(blocker, request)) return true;
+    for (const blocker of state.blockers) if (isAwaited(blocker, request)) return true;
     return false;
   }
 
@@ -113,11 +113,11 @@ export class KeyOrder {
   letGo(lane: Lane): boolean {
     let someGo = false;
     for (const key of this.#free.splice(0)) {
-      const line = this.#lines.get(key);
-      if (line === undefined || line.blockers.size > 0) continue;
-      this.#lines.delete(key);
-      someGo ||= line.waiting.size > 0;
-      lane.join(line.waiting);
+      const state = this.#keys.get(key);
+      if (state === undefined || state.blockers.size > 0) continue;
+      this.#keys.delete(key);
+      someGo ||= state.waiting.size > 0;
+      lane.join(state.waiting);
     }
     return someGo;
   }

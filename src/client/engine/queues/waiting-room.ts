@@ -50,7 +50,7 @@ export class WaitingRoom {
    * serve. These reads have their own queue so that they do not wait when the leader's connection is full. `hasNumber`
    * returns whether the session has a sequence number for another write.
    */
-  *lines(hasNumber: () => boolean): Generator<Iterable<Request>> {
+  *queues(hasNumber: () => boolean): Generator<Iterable<Request>> {
     yield this.#aheadLane;
     do yield inTurn(this.#leaderLane, this.#unnumberedLane, hasNumber);
     while (this.order.letGo(this.#unnumberedLane));
