@@ -54,6 +54,12 @@ const TIERS: readonly Tier[] = [
  */
 const ASKED_FOR = ['matrix', 'soak', 'audit', 'deploy', 'programs'];
 
+/**
+ * These tiers start over a thousand processes and download nothing. If the machine sets NODE_EXTRA_CA_CERTS, each process
+ * would parse that file, which takes 60 ms.
+ */
+const WITHOUT_EXTRA_CAS = ['cli', 'process', 'etcd', 'dashboard', 'faults'];
+
 /** Files of the shared tiers that need a process of their own: they replace modules or globals, or measure memory. */
 const ISOLATED = TIERS.filter(({ shared }) => shared)
   .flatMap(({ name }) => testFilesOf(name))
@@ -84,6 +90,7 @@ function projectsOf(tier: Tier) {
     // Of the tests that say so: each keeps a core busy.
     maxConcurrency: 2,
     sequence: { groupOrder: tier.group },
+    env: WITHOUT_EXTRA_CAS.includes(tier.name) ? { NODE_EXTRA_CA_CERTS: '' } : {},
     ...(tier.setup === undefined ? {} : { globalSetup: tier.setup }),
   };
   if (tier.shared === undefined) return [{ test }];

@@ -35,19 +35,24 @@ export class Build {
     return await Build.#in(bug ?? 'sound', async (build) => await build.#make(root, patch));
   }
 
-  /** @param {string} root of the repository @param {string} patch its path */
-  static async withPatch(root, patch) {
+  /**
+   * Copies a build without bugs and compiles only the files that the patch changes, which takes a tenth of the time.
+   * @param {string} root of the repository @param {string} patch its path
+   * @param {string} [dist] the build to copy; by default that of `npm run build`
+   */
+  static async withPatch(root, patch, dist = path.join(root, 'dist')) {
     const name = path.basename(patch, '.patch');
-    return await Build.#in(name, async (build) => await build.#make(root, patch));
+    return await Build.#in(name, async (build) => await build.#copy(root, patch, dist));
   }
 
   /**
-   * Copies a build without bugs and compiles only the files that the patch changes, which takes a tenth of the time.
+   * As `withPatch`, for a planted bug.
    * @param {string} root of the repository @param {string} bug its name in test/planted
-   * @param {string} soundEntry `entry` of a build of sound code
+   * @param {string} [soundEntry] `entry` of the build to copy
    */
   static async planted(root, bug, soundEntry) {
-    return await Build.#in(bug, async (build) => await build.#plant(root, bug, soundEntry));
+    const dist = soundEntry === undefined ? undefined : path.dirname(path.dirname(soundEntry));
+    return await Build.withPatch(root, patchOf(root, bug), dist);
   }
 
   /** @param {string} name @param {(build: Build) => Promise<void>} fill */
@@ -75,13 +80,11 @@ export class Build {
     await access(this.entry);
   }
 
-  /** @param {string} root @param {string} bug @param {string} soundEntry */
-  async #plant(root, bug, soundEntry) {
-    const sound = path.dirname(path.dirname(soundEntry));
-    await this.#run('cp', ['-R', sound, path.join(this.#folder, 'dist')]);
+  /** @param {string} root @param {string} patch @param {string} dist */
+  async #copy(root, patch, dist) {
+    await this.#run('cp', ['-R', dist, path.join(this.#folder, 'dist')]);
     await cp(path.join(root, 'package.json'), path.join(this.#folder, 'package.json'));
     await symlink(path.join(root, 'node_modules'), path.join(this.#folder, 'node_modules'));
-    const patch = patchOf(root, bug);
     const touched = [...(await readFile(patch, 'utf8')).matchAll(TOUCHED)].map(([, file = '']) => file);
     for (const file of touched) await cp(path.join(root, file), path.join(this.#folder, file));
     await this.#patch(patch);

@@ -32,7 +32,7 @@ const PATCHED = [
 ] as const;
 
 test.for(PATCHED)('the scenario detects $variant', async ({ patch, scenario, reason }, context) => {
-  const build = await Build.make(ROOT, patch);
+  const build = await Build.planted(ROOT, patch);
   try {
     expect(await complaintsOf(context, scenario, build.main)).toMatch(reason);
   } finally {
