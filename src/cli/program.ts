@@ -48,7 +48,7 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
 export function buildProgram(io: Io, ends: (code: number) => void): Command {
   const program = new Command('quorate')
     .description(
-      'A replicated key-value store: three or five nodes, of which a minority can fail.\n' +
+      'A replicated key-value store: three or five nodes, available while a majority is running.\n' +
         'quorate demo starts a cluster on this machine to try it.',
     )
     .version(PACKAGE_VERSION, '-V, --version', 'print the version')

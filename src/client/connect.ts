@@ -21,7 +21,7 @@ export async function connectOn(platform: Platform, url: string, options: Connec
 /** Checks that the URL is a string, since JavaScript callers can pass any value. */
 function textOf(url: string): string {
   if (typeof url === 'string') return url;
-  const message = `the addresses of a cluster are one text, such as "${DEFAULT_ENDPOINTS}", not ${shown(url)}`;
+  const message = `the URL must be a string such as "${DEFAULT_ENDPOINTS}", not ${shown(url)}`;
   throw new QuorateError('INVALID_ARGUMENT', message);
 }
 

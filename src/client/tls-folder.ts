@@ -17,7 +17,7 @@ export function readTlsFolder(folder: string): TlsOptions {
   const message = existsSync(folder)
     ? `${folder} has no certificates for TLS`
     : `the folder of certificates does not exist: ${folder}`;
-  const hint = `it needs ${TLS_FILES.ca}, and ${TLS_FILES.cert} with ${TLS_FILES.key}, or neither; quorate certs makes them`;
+  const hint = `it needs ${TLS_FILES.ca}, and both or none of ${TLS_FILES.cert}, ${TLS_FILES.key}; see quorate certs`;
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 

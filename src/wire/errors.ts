@@ -117,7 +117,7 @@ export const ERROR_MEANINGS = {
   PERMISSION_DENIED: 'The access rules do not give the caller the right that the request needs.',
   WRONG_CLUSTER: 'The other side, or the data directory, belongs to another cluster.',
   WRONG_NODE: 'The node at this address has another id than expected.',
-  INCARNATION_FENCED: 'Another process is running as this node, with the data directory that is the member.',
+  INCARNATION_FENCED: 'Another process is already running as this member, using another data directory.',
   EPOCH_FENCED: 'This data directory was replaced as a member; its node asks to join again.',
   PROTOCOL_MISMATCH: 'The two sides have no protocol version in common.',
   CONFIG_INVALID: 'A setting is unknown, missing or out of range.',

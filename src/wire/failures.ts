@@ -53,7 +53,7 @@ export function fromFailure(failure: Failure): QuorateError {
     case 'TOO_MANY_FENCES':
       return tooMany(failure);
     case 'SESSION_EXPIRED': {
-      const hint = 'read the key: it may have been applied';
+      const hint = 'read the key: the write may have been applied';
       const message = 'the session has expired or was closed';
       return new QuorateError('SESSION_EXPIRED', message, { details: { hint } });
     }

@@ -54,8 +54,8 @@ test('if two of three disks are lost, the third one becomes a cluster with every
   const { index, revision, voters } = JSON.parse(saved.out);
   expect(revision).toBeGreaterThanOrEqual(Math.max(...load.acknowledged.values()));
   expect(voters).toEqual(['n1', 'n2', 'n3']);
-  expect(saved.err).toContain(`it has all data of ${last.id}: up to revision ${revision}, index ${index} `);
-  expect(saved.err).toContain(`missing is what the others acknowledged without ${last.id}`);
+  expect(saved.err).toContain(`saved all data of ${last.id}: up to revision ${revision}, index ${index} `);
+  expect(saved.err).toContain(`any writes committed without ${last.id} are missing`);
 
   const { restore, ...planned } = await planRestored(file, old);
   await using fresh = planned.fresh;
@@ -101,7 +101,7 @@ test.for(DAMAGES)(
     expect(await typed(save)).toMatchObject({
       code: 0,
       err: expect.stringMatching(
-        new RegExp(`^damaged, and passed over: ${missing}.*\\nit has all data of n1: .*\\n$`),
+        new RegExp(`^skipped damaged data: ${missing}.*\\nsaved all data of n1: .*\\n$`),
       ),
     });
     expect(await typed(restore)).toMatchObject({ code: 0 });
@@ -126,7 +126,7 @@ test('a directory that is in use, damaged or invalid is refused with a specific 
   await Promise.all(cluster.nodes.map((each) => each.kill9()));
 
   const inside = path.join(node.dataDir, 'quorate.identity');
-  expect(await saveStopped(inside, node)).toMatchObject(refused(2, 'INVALID_ARGUMENT', 'use a new file'));
+  expect(await saveStopped(inside, node)).toMatchObject(refused(2, 'INVALID_ARGUMENT', 'path of a new file'));
   const none = await quorate(['snapshot', 'save', file, '--data', path.join(folder, 'elsewhere')]);
   expect(none).toMatchObject(refused(1, 'DATA_DIR_UNUSABLE', 'Name the folder'));
   const both = await saveStopped(file, node, '--endpoints', cluster.endpoints);

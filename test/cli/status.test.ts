@@ -40,5 +40,5 @@ test('status works with every port', async () => {
   });
   const { err } = await quorate(['status', '--endpoints', `quorate://${host}:${SHUNNED_PORT}`]);
   server.close();
-  expect(err).toContain('it answers HTTP 418');
+  expect(err).toContain('the node returned HTTP 418');
 });

@@ -15,7 +15,7 @@ test('after the leader was killed, the logs contain the reason of the election a
   const voter = cluster.nodes.find((node) => node !== old && node !== next);
   if (voter === undefined) throw new Error('a cluster of three has a third node');
   await db.put('a', '2');
-  expect(reasons(follower, 'writes', old)).toContain('writes forwarded to the peer, which leads');
+  expect(reasons(follower, 'writes', old)).toContain('writes forwarded to the leader');
   expect(reasons(next, 'election', old)).toMatch(
     /pre-vote begins: the (?:connection to the leader, last heard|leader was last heard) \d+ ms ago/u,
   );

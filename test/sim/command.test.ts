@@ -25,5 +25,5 @@ test('without faults, --trace prints the history on standard error, and the tabl
   const { out, err } = await sim('--seed 4 --minutes 0.1 --nodes 3 --only none --trace');
   expect(err).toContain('all faults have ended');
   expect(out).toContain('1, from 4 on; all held');
-  expect(out).not.toContain('faults that met somebody');
+  expect(out).not.toContain('faults that took effect');
 });

@@ -15,7 +15,7 @@ const FULL = jobs(1, 6, { minutes: MINUTES });
 const LIGHT = jobs(1_001, 24, { minutes: MINUTES, load: 'light' });
 /** A light load with bounded reads. */
 const EVERY_LEVEL = jobs(2_001, 8, { minutes: MINUTES, load: 'light', reads: 'every' });
-/** A load with hundreds of concurrent keys, clients that do not read, and full disks. */
+/** A load with requests of about 100 keys, clients that do not read, and full disks. */
 const HEAVY = jobs(3_005, 2, { minutes: MINUTES, load: 'heavy' });
 const REPEATED = jobs(1_001, 12, { minutes: 0.5, load: 'light' });
 

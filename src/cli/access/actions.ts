@@ -26,7 +26,7 @@ export async function answerCan(
   right: readonly string[],
 ): Promise<ExitCode> {
   if (file === undefined)
-    throw new QuorateError('INVALID_ARGUMENT', '--access-rules FILE is missing: it has the rules to check');
+    throw new QuorateError('INVALID_ARGUMENT', '--access-rules FILE is required: the rules to check');
   const rules = await readRules(file);
   const caller = callerOf(named);
   if (caller === null) {
@@ -36,7 +36,7 @@ export async function answerCan(
   const asked = AccessRules.parse([caller, ...right.map(quoted)].join(' '), 'the question');
   const denial = rules.rightsOf(caller)?.refusalOf(asked.rules.flatMap(({ grants }) => grants)) ?? null;
   const lines = rules.rulesFor(caller).map(({ line }) => line);
-  const why = denial?.message ?? `by line ${lines.join(', ')} of ${file}`;
+  const why = denial?.message ?? `allowed by line ${lines.join(', ')} of ${file}`;
   const answer = denial === null ? 'yes' : 'no';
   await out.one({ json: { answer, why, lines }, raw: answer, cells: [`${answer}: ${why}`] });
   return denial === null ? EXIT.ok : EXIT.failed;

@@ -12,14 +12,14 @@ export function addAccess(parent: Command, io: Io, ends: (code: number) => void)
     .command('access')
     .summary('check the rules that say which caller may do what')
     .description(
-      'Check the file that the nodes have as accessRules. They read it again when it changes, and keep the last valid ' +
-        'rules if it has a mistake.',
+      'Check a file of access rules (the accessRules setting). Nodes reload the file when it changes, and keep the ' +
+        'last valid rules if it contains an error.',
     )
     .addHelpText('after', HELP);
   const check = access
     .command('check')
     .summary('find mistakes in a file with access rules')
-    .description('Print what each caller may do. A mistake is named with its line and column.')
+    .description('Print what each caller may do. Errors are reported with their line and column.')
     .argument('<FILE>', '', filePath);
   addOutputFlag(check).action(async (file: string) => {
     applyVariables(check, io.env);
@@ -32,7 +32,7 @@ export function addAccess(parent: Command, io: Io, ends: (code: number) => void)
     .description('Print yes or no, and why. The exit code is 0 for yes and 1 for no.')
     .argument('<CALLER>', 'cert:NAME, token:NAME or address:ADDRESS')
     .argument('<RIGHT...>', 'as in the rules: read config/db, lock nightly, observe, …')
-    .addOption(flag('--access-rules <FILE>', 'the rules', filePath).makeOptionMandatory(false));
+    .addOption(flag('--access-rules <FILE>', 'the rules file', filePath).makeOptionMandatory(false));
   addOutputFlag(can).action(async (caller: string, right: readonly string[]) => {
     applyVariables(can, io.env);
     const { accessRules, output } = can.opts<AccessFlags>();
@@ -42,7 +42,7 @@ export function addAccess(parent: Command, io: Io, ends: (code: number) => void)
 }
 
 const HELP = `
-A line names a caller and then what it may do. If several lines name it, they add up. A caller that no line names may do nothing.
+Each line names a caller, followed by its rights. Several lines for one caller add up. An unlisted caller has no rights.
 
   # Who may do what.
   cert:app       read config/*  readwrite builds/*  lock nightly
@@ -50,12 +50,12 @@ A line names a caller and then what it may do. If several lines name it, they ad
   token:grafana  observe
   cert:ops       all
 
-  read, write, readwrite KEYS    config/db is one key, config/* all that begin with config/, * all keys. Conditions,
-                                 previous values and counters need read as well
-  lock NAME                      and so for election, semaphore, barrier and queue; also jobs/*
+  read, write, readwrite KEYS    KEYS is one key (config/db), a prefix (config/*) or all keys (*). Conditions,
+                                 previous values and counters also need read
+  lock NAME                      likewise election, semaphore, barrier and queue; NAME may be a prefix (jobs/*)
   observe                        status, events, metrics, quorate report, and lists of sessions, leases and fences
   snapshot                       save all data; includes observe
-  all                            everything, also members, leadership, drills, compaction and fences
+  all                            everything, including members, leadership, drills, compaction and fences
 
 Example:
   quorate access check access-rules

@@ -13,13 +13,13 @@ const DAYS = 730;
 export function addAccessToken(parent: Command, io: Io): void {
   const command = parent
     .command('access-token')
-    .summary('make an access token for a client, as alternative to a certificate')
+    .summary('make an access token for a client, as an alternative to a certificate')
     .description(
       'Print a new token, and add its hash to the file that the nodes use as accessTokens. The nodes accept it a few seconds after ' +
         'the file has changed. When its line is removed, the token is refused and its connections are closed.',
     )
     .argument('<NAME>', 'name of the client')
-    .requiredOption('--file <FILE>', 'created if it does not exist', filePath)
+    .requiredOption('--file <FILE>', 'file of token hashes; created if it does not exist', filePath)
     .addHelpText('after', TOKEN_HELP);
   addOutputFlag(command).action(async (name: string) => {
     applyVariables(command, io.env);
@@ -34,9 +34,9 @@ export function addCerts(parent: Command, io: Io): void {
     .command('certs')
     .summary('make the TLS certificates of a cluster')
     .description(
-      'Make a folder for each node and each client with its certificate, its key and the certificate of a new CA. ' +
-        'Any program with such a folder has access to the cluster. If the CA exists already, all certificates are renewed: copy ' +
-        'them over the old ones. The nodes use them without a restart.',
+      'Create a CA, and a folder for each node and client with its certificate, its key and the CA certificate. ' +
+        'Any program with such a folder can access the cluster. If the CA already exists, the certificates of the ' +
+        'given nodes and clients are renewed: copy them over the old ones. The nodes load them without a restart.',
     )
     .addOption(callFlag('--peers <ID=HOST:PORT,…>', 'all members, as for quorate start'))
     .requiredOption('--output <DIR>', 'parent folder: DIR/n1, DIR/n2, …, DIR/client', filePath)
@@ -51,7 +51,7 @@ export function addCerts(parent: Command, io: Io): void {
     .addOption(
       callFlag(
         '--revoke <NAME,…>',
-        'make none, but revoke all certificates of these nodes or clients: copy DIR/revoked.txt to the folder of each node',
+        "revoke all certificates of these nodes or clients; then copy DIR/revoked.txt to each node's TLS folder",
       ).conflicts('peers'),
     )
     .addHelpText('after', HELP);
@@ -74,12 +74,12 @@ Example:
   quorate start --tls /etc/quorate --access-tokens /etc/quorate/access-tokens --id n1 …`;
 
 const HELP = `
-Keep DIR/ca.key away from nodes and clients: with it anyone can make certificates. quorate_certificate_valid_seconds of
-/metrics shows how long the certificates in use are still valid.
+Keep DIR/ca.key away from nodes and clients: anyone who has it can issue certificates. The metric
+quorate_certificate_valid_seconds at /metrics shows how long the certificates in use remain valid.
 
 Example:
   quorate certs --output certs --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
-  scp certs/n1/* 10.0.0.1:/etc/quorate/      # and the others to theirs
+  scp certs/n1/* 10.0.0.1:/etc/quorate/      # likewise for n2 and n3
   quorate start --tls /etc/quorate --id n1 …
   quorate status --tls certs/client --endpoints 10.0.0.1:7400
   quorate certs --output certs --revoke ci   # its connections end as soon as the nodes have certs/revoked.txt`;

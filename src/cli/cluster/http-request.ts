@@ -56,7 +56,7 @@ export async function refusalOf(
   const told = parsed(text);
   // Set the outcome to `not-applied`. Otherwise the error would wrongly warn that a write may have taken effect.
   if (told !== null) return new QuorateError(told.code, told.message, { outcome: 'not-applied' });
-  const message = `it answers HTTP ${response.statusCode}: ${text.trim()}`;
+  const message = `the node returned HTTP ${response.statusCode}: ${text.trim()}`;
   return new QuorateError('UNAVAILABLE', message, { details });
 }
 

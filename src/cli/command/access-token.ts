@@ -11,7 +11,7 @@ export async function makeToken(out: Output, name: string, file: string): Promis
   const token = newToken();
   await appendFile(file, lineFor(holder, token), { mode: 0o600 }).catch((cause: unknown) => {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('IO_FAILED', `no token was made: ${why}`, { outcome: 'not-applied', cause });
+    throw new QuorateError('IO_FAILED', `cannot save token: ${why}`, { outcome: 'not-applied', cause });
   });
   await out.one({ json: { name: holder, token }, raw: token, cells: [token] });
 }

@@ -20,20 +20,24 @@ export interface ClientFlags extends Partial<Reach> {
 
 export function addOutputFlag(command: Command): Command {
   return command.addOption(
-    flag('-o, --output <FORMAT>', 'table, json or raw; table on a terminal, else raw', oneOf(...FORMATS)),
+    flag(
+      '-o, --output <FORMAT>',
+      'table, json or raw; default: table on a terminal, else raw',
+      oneOf(...FORMATS),
+    ),
   );
 }
 
 export function addEndpointsFlag(command: Command): Command {
   return command
-    .addOption(flag('--endpoints <URL>', `the cluster; default ${DEFAULT_ENDPOINTS}`))
+    .addOption(flag('--endpoints <URL>', `addresses of the nodes; default ${DEFAULT_ENDPOINTS}`))
     .addOption(
       flag('--tls <DIR>', 'use TLS with the certificates in this folder (quorate certs makes it)', filePath),
     )
     .addOption(
       flag(
         '--access-token <TOKEN>',
-        'use this token instead of a certificate. Other users of this machine can see the flag, but not the variable',
+        'use this token instead of a certificate. Prefer the variable: other users of this machine can see the flag',
       ),
     );
 }
@@ -42,8 +46,9 @@ export function addClientFlags(command: Command): Command {
   addEndpointsFlag(command).addOption(
     flag(
       '--timeout <TIME>',
-      'time limit for the answer of the cluster, including connecting. It applies to the whole command, each page of scan, each renewal ' +
-        `of keep-alive, the beginning of watch; reading standard input does not count; default ${DEFAULT_TIMEOUT_MS / 1_000}s`,
+      'how long to wait for the cluster, including connecting but not reading standard input. Applies to the ' +
+        'whole command, except for scan (each page), keep-alive (each renewal) and watch (only its start); ' +
+        `default ${DEFAULT_TIMEOUT_MS / 1_000}s`,
       duration,
     ),
   );
@@ -119,7 +124,7 @@ async function valueFrom({ stdin, stderr }: Io, signal: AbortSignal): Promise<Ui
   if (hasTerminal) say('reading the value from the terminal; end with Ctrl-D');
   // A parent process may leave the pipe open, and this command would seem to hang. Say what it is waiting for.
   const notice = setTimeout(() => {
-    if (!hasTerminal) say('reading standard input, which has not ended yet');
+    if (!hasTerminal) say('still waiting for the end of standard input');
   }, SILENT_MS);
   try {
     return await readAll(addAbortSignal(signal, stdin));

@@ -97,10 +97,10 @@ export function filePath(text: string): string {
 
 /** For each kind of argument, the hint that is shown when the argument is not valid UTF-8. */
 const ANY_BYTES = {
-  key: 'txn takes any bytes: {"b64": "…"} in the place of a key',
-  prefix: 'txn takes any bytes: {"prefix": {"b64": "…"}}',
-  value: 'without VALUE, put reads it from standard input, byte for byte',
-  'fenced prefix': 'db.fences of the SDK takes any bytes',
+  key: 'for a binary key, use txn with {"b64": "…"} as the key',
+  prefix: 'for a binary prefix, use txn with {"prefix": {"b64": "…"}}',
+  value: 'for a binary value, omit VALUE: put then reads standard input, byte for byte',
+  'fenced prefix': 'for a binary prefix, use db.fences in the SDK',
   name: 'choose one that is UTF-8',
   text: 'write it as UTF-8',
 } as const;
@@ -112,7 +112,7 @@ const ANY_BYTES = {
 export function utf8(what: keyof typeof ANY_BYTES): (typed: string) => string {
   return (typed) => {
     if (!typed.includes('\uFFFD')) return typed;
-    const message = `the ${what} "${typed}" is no UTF-8, or has the character U+FFFD, which stands for what is none`;
+    const message = `the ${what} "${typed}" is not valid UTF-8, or contains the replacement character U+FFFD`;
     throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint: ANY_BYTES[what] } });
   };
 }

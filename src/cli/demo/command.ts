@@ -27,11 +27,11 @@ export function addDemo(parent: Command, io: Io, ends: (code: ExitCode) => void)
     .addOption(
       flag(
         '--data <DIR>',
-        'folder for the data, which the next start continues with; by default the data is temporary',
+        'keep the data in this folder for the next start; by default the data is temporary',
         filePath,
       ),
     )
-    .addOption(flag('--no-shell', 'no shell: a ready line, then run until SIGTERM'));
+    .addOption(flag('--no-shell', 'open no shell: print a line when ready, then run until SIGTERM'));
   return addOutputFlag(command)
     .addHelpText('after', DEMO_HELP)
     .action(async () => {
@@ -49,4 +49,4 @@ Examples:
 
 In the shell: put, get, delete, scan, increment, watch, txn, lease, fence, session, compact, resolve, drill FAULT, report,
 status, doctor, transfer [NODE], kill NODE|leader, restart NODE, help, exit.
-From a script the exit code is that of the first command that failed; the other commands still run.`;
+In a script, all commands run even if one fails. The exit code is that of the first failed command.`;

@@ -74,7 +74,7 @@ export class DemoCluster {
     const found = this.nodes.find((node) => node.id === leader);
     if (found !== undefined) return found;
     throw new QuorateError('INVALID_ARGUMENT', `the leader ${leader} was not started by this demo`, {
-      details: { hint: 'transfer makes another node the leader' },
+      details: { hint: 'run transfer to make another node the leader' },
     });
   }
 

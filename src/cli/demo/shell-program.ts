@@ -100,7 +100,7 @@ function addTransfer(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('transfer'))
     .summary('make another node the leader; no request fails')
     .argument('[NODE]', 'n1, n2, …; by default the node with the newest log')
-    .addOption(callFlag('--to <NODE>', 'the same, as in quorate transfer'))
+    .addOption(callFlag('--to <NODE>', 'same as the argument NODE'))
     .action(async (name: string | undefined, { to = name }: { readonly to?: string }, command: Command) => {
       const reach = { endpoints: context.cluster.url };
       const report = await context.cluster.report();
@@ -151,7 +151,7 @@ export async function restarted<Node extends Pick<NodeProcess, 'id' | 'alive' | 
     const look = (): void => {
       if (!cluster.hasMajority) resolve(`${node.id} is running and waits for a majority`);
     };
-    const giveUp = (): void => resolve(`${node.id} is running, but not ready yet; doctor says why`);
+    const giveUp = (): void => resolve(`${node.id} is running, but not ready yet; run doctor to see why`);
     timers.push(setInterval(look, withoutMajorityMs), setTimeout(giveUp, mostMs));
   });
   try {

@@ -13,7 +13,7 @@ export function splitWords(line: string): readonly string[] {
   const words = wordsIn(withoutComment(line));
   if (words !== null) return words;
   throw new QuorateError('INVALID_ARGUMENT', 'a quote is not closed', {
-    details: { hint: `a quote as itself is written \\" or \\'` },
+    details: { hint: `write a literal quote as \\" or \\'` },
   });
 }
 

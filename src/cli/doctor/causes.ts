@@ -58,7 +58,7 @@ export const CAUSES = {
     meaning: 'Of two nodes, only one sees their connection as open.',
   },
   'disk-slow': { level: 'warning', meaning: 'Syncs of the log are slow, and every write waits for them.' },
-  'loop-slow': { level: 'warning', meaning: 'The process of a node gets processor time too late.' },
+  'loop-slow': { level: 'warning', meaning: 'The process of a node waits too long for CPU time.' },
   'node-behind': { level: 'warning', meaning: 'A node is many entries behind the others.' },
   'disk-short': { level: 'warning', meaning: 'A disk has less free space than its reserve.' },
   'memory-short': { level: 'warning', meaning: 'A node has little memory left for more keys.' },

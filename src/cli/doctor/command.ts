@@ -12,9 +12,9 @@ export function addDoctor(parent: Command, io: Io, ends: (code: ExitCode) => voi
   return addClientFlags(parent.command('doctor'))
     .summary('find problems of the cluster, with the command to fix each')
     .description(
-      'Check all members and list the problems of the cluster, the worst first: a line for each cause, and below it ' +
-        'the command to run. Each finding is checked again after a second. If nodes have just started, this takes up to ten ' +
-        'seconds. Exit code 7 if something needs your attention; notes do not.',
+      'Check all members and list the problems found, worst first: one line per cause, followed by the command to ' +
+        'run. Each finding is checked again after a second. If nodes have just started, the check takes up to ten ' +
+        'seconds. Exit code 7 if a finding needs attention; notes do not affect the exit code.',
     )
     .addHelpText(
       'after',

@@ -18,7 +18,7 @@ function slowDisk(node: Present, middleMs: number): readonly Finding[] {
   if (!isSlower && ms < threshold('verySlowSyncMs')) return [];
   const { id, facts } = node;
   const slowestMs = facts.recent?.syncs.slowestMs ?? ms;
-  const what = `the disk of ${id} is slow: half of its syncs take ${ms} ms or more, the slowest took ${slowestMs}`;
+  const what = `the disk of ${id} is slow: half of its syncs take ${ms} ms or more, the slowest took ${slowestMs} ms`;
   return [{ cause: 'disk-slow', nodes: [id], what, command: onMachine(id, 'iostat -x 1 5') }];
 }
 
@@ -26,7 +26,7 @@ function slowLoop(node: Present): readonly Finding[] {
   const { id } = node;
   const lateMs = lateMsOf(node);
   if (lateMs < threshold('lateWakeMs')) return [];
-  const what = `the process of ${id} runs ${lateMs} ms late (median): its machine has too little processor time`;
+  const what = `the process of ${id} is scheduled ${lateMs} ms late (median): its machine is short of CPU`;
   return [{ cause: 'loop-slow', nodes: [id], what, command: onMachine(id, 'top -b -n 1 | head -20') }];
 }
 
@@ -93,7 +93,7 @@ function filling(nodes: readonly Present[]): readonly Finding[] {
   return nodes.flatMap(({ id, facts }): readonly Finding[] => {
     const { freeBytes, reserveBytes } = facts;
     if (freeBytes === null || freeBytes >= threshold('fillingReserves') * reserveBytes) return [];
-    const what = `the disk of ${id} fills up: ${freeOf(facts)} left; below ${sizeOf(reserveBytes)} the node is short`;
+    const what = `the disk of ${id} is filling up: ${freeOf(facts)} left, near its reserve of ${sizeOf(reserveBytes)}`;
     return [{ cause: 'disk-filling', nodes: [id], what, command: onMachine(id, `df -h ${DATA}`) }];
   });
 }
@@ -101,7 +101,7 @@ function filling(nodes: readonly Present[]): readonly Finding[] {
 function damage({ present }: ClusterFacts): readonly Finding[] {
   return present.flatMap(({ id, facts: { integrity } }): readonly Finding[] => {
     if (integrity.damaged.length === 0) return [];
-    const what = `damaged on the disk of ${id}, and being replaced: ${integrity.damaged.join(', ')}. Check whether the disk is failing:`;
+    const what = `${id} is replacing damaged data: ${integrity.damaged.join(', ')}. Check whether the disk is failing:`;
     return [
       { cause: 'disk-damaged', nodes: [id], what, command: onMachine(id, 'dmesg --level err,warn | tail') },
     ];
@@ -121,7 +121,7 @@ export function clocks({ present }: ClusterFacts): readonly Finding[] {
     if (Math.abs(offMs) - withinMs - middle.withinMs < threshold('clockOffMs')) return [];
     const setMs = facts.wallClock?.setByMs ?? 0;
     const wasSet = Math.abs(setMs) >= threshold('clockOffMs');
-    const why = wasSet ? 'it was set while the node was running' : 'no time service corrects it';
+    const why = wasSet ? 'it was set while the node was running' : 'check that NTP is running';
     const what = `the clock of ${id} is ${duration(Math.abs(offMs))} ${offMs > 0 ? 'ahead of' : 'behind'} the others: ${why}`;
     return [{ cause: 'clock-off', nodes: [id], what, command: onMachine(id, 'chronyc makestep') }];
   });

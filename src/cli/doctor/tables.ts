@@ -38,7 +38,7 @@ export function crowds(patient: ClusterFacts): readonly Finding[] {
       return [{ cause: 'caller-crowds', nodes: [], what, command }];
     }
     if (free >= threshold('freeShare') * max) return [];
-    const what = `${count} of ${max} ${rows} are in use; ${caller} has most of them, ${largest.count}`;
+    const what = `${count} of ${max} ${rows} are in use; ${caller} has the most (${largest.count})`;
     return [{ cause: 'caller-crowds', nodes: [], what, command: `quorate ${list}` }];
   });
 }

@@ -22,16 +22,16 @@ export function addDrill(
     .command('drill')
     .summary('make the leader fail for some seconds, and measure the effect on clients')
     .description(
-      'Make the leader fail for some seconds, and measure as a client how long writes and reads are not answered (RTO) ' +
-        'and whether an acknowledged write is lost (RPO). Needs nodes that were started with --drills, such as those of ' +
-        'quorate demo. Refused unless all nodes are running, caught up and have the same state, the cluster tolerates the ' +
-        'loss of one, and the last drill was at least ten seconds ago.',
+      'Make the leader fail for a few seconds, and measure how long clients get no answer to writes and reads (RTO) ' +
+        'and whether an acknowledged write is lost (RPO). The nodes must run with --drills, as those of quorate ' +
+        'demo do. A drill is refused unless all nodes are running, caught up and in the same state, the cluster ' +
+        'can tolerate the loss of one node, and the last drill was at least ten seconds ago.',
     )
     .argument('[FAULT]', FAULTS.join(' or '), oneOf(...FAULTS))
     .addOption(
       callFlag(
         '--for <TIME>',
-        `how long; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.usual / 1_000}s`,
+        `duration of the fault; at most ${FAULT_MS.max / 1_000}s, default ${FAULT_MS.usual / 1_000}s`,
         faultTime,
       ),
     )
@@ -39,7 +39,7 @@ export function addDrill(
     .addHelpText('after', DRILL_HELP)
     .action(async (fault: FaultName | undefined, flags: DrillFlags, command: Command) => {
       if (fault === undefined)
-        throw new QuorateError('INVALID_ARGUMENT', `which one: ${FAULTS.join(' or ')}?`);
+        throw new QuorateError('INVALID_ARGUMENT', `FAULT is required: ${FAULTS.join(' or ')}`);
       await run(command, async (session) => {
         const { drill: conduct } = await import('./run-drill.ts');
         const order = { fault, forMs: flags.for ?? FAULT_MS.usual };
@@ -50,9 +50,9 @@ export function addDrill(
     .command('report')
     .summary('show all drills and real failovers, with RTO, MTBF, MTTR and availability')
     .description(
-      'List the last hundred drills and the last hundred real failovers of the cluster with a summary. A drill without ' +
-        'figures was not measured completely. A failover (leader-lost) lasts from the last sign of the old leader until ' +
-        'the new one serves. Transfers are no failovers. An outage of all nodes at once is not recorded.',
+      'List the last 100 drills and the last 100 real failovers, with a summary. A drill shows no figures if its ' +
+        'measurement was incomplete. A failover (leader-lost) lasts from the last contact with the old leader ' +
+        'until the new one serves requests. Leadership transfers and outages of all nodes at once are not recorded.',
     )
     .addHelpText(
       'after',
@@ -80,11 +80,12 @@ function faultTime(text: string): number {
 
 const DRILL_HELP = `
 Faults:
-  leader-pause      its process is paused, as when a machine freezes: the others notice it by a timeout
-  leader-isolate    its connections to the others are closed, as when its process dies: they notice it at once
+  leader-pause      pauses the leader's process, as if its machine froze; the followers notice after a timeout
+  leader-isolate    closes the leader's peer connections, as if its process died; the followers notice at once
 
-The node ends the fault by itself, even if this command is stopped. The clients send about 40 writes and 40 reads a second,
-under ~drill-probe/, and delete them at the end. Exit code 7: an acknowledged write was lost, or a node has not recovered.
+The node ends the fault by itself, even if this command is stopped. The drill sends about 40 writes and 40 reads per
+second to keys under ~drill-probe/, and deletes those keys at the end. Exit code 7 if an acknowledged write was lost or
+a node has not recovered.
 
 Examples:
   quorate drill leader-pause --dry-run

@@ -48,7 +48,7 @@ export async function drill(session: Session, reach: Reach, order: Order, dryRun
   await mayBegin(reach, leader.client, order);
   const deed = `the leader ${leader.id} ${deedOf(order)}`;
   if (dryRun) return say(`a drill is possible now: ${deed}, and the other nodes elect a new leader`);
-  say(`in a second ${deed}`);
+  say(`starting in 1 s: ${deed}`);
   const { record, complaint } = await conduct(session, order, { reach, report, leader });
   await showDrill(out, record);
   if (complaint !== null) say(`the cluster has not recovered: ${complaint}`);

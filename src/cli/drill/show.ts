@@ -59,9 +59,9 @@ function failuresOf({ writes, reads }: Measured): string {
 function wrongs({ doubleWrites, staleReads, pausedMs }: Measured): readonly (readonly [string, string])[] {
   const rows: (readonly [string, string])[] = [];
   if (doubleWrites > 0) rows.push(['double writes', `${doubleWrites} took effect more than once`]);
-  if (staleReads > 0) rows.push(['stale reads', `${staleReads} did not see a write acknowledged before`]);
+  if (staleReads > 0) rows.push(['stale reads', `${staleReads} missed a previously acknowledged write`]);
   if (pausedMs > PAUSED_MS_MAX)
-    rows.push(['doubtful', `this command was held up for ${pausedMs} ms; the times may be too long by that`]);
+    rows.push(['doubtful', `this command stalled for ${pausedMs} ms, which may be included in the times`]);
   return rows;
 }
 

@@ -31,7 +31,7 @@ export async function remove(db: Db, out: Output, prefix: string): Promise<void>
   if (!(await db.fences.remove(prefix))) {
     throw new QuorateError('NOT_FOUND', `${cellOf(keyBytes(prefix, undefined))} is not fenced`);
   }
-  await out.one({ json: { prefix }, raw: prefix, cells: ['writes there need no token any more'] });
+  await out.one({ json: { prefix }, raw: prefix, cells: ['writes no longer need a fencing token'] });
 }
 
 export async function removeAllOf(db: Db, out: Output, caller: string): Promise<void> {

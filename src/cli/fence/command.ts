@@ -12,7 +12,7 @@ export function addFence(parent: Command, run: RunWithSession): readonly Command
     .command('fence')
     .summary('bind key prefixes to locks')
     .description(
-      'Fenced prefixes: every write under such a prefix needs the current token of its lock, otherwise it fails with FENCED.',
+      "Bind key prefixes to locks. A write under such a prefix fails with FENCED without the lock's current token.",
     )
     .addHelpText('after', FENCE_EXAMPLES);
   return [
@@ -26,7 +26,7 @@ export function addFence(parent: Command, run: RunWithSession): readonly Command
       }),
     fence
       .command('list')
-      .summary('list all fenced prefixes with the callers that have set them')
+      .summary('list all fenced prefixes and the caller that set each')
       .addOption(callerFlag('only those of this caller'))
       .action(async ({ caller }: CallerFlag, command: Command) => {
         await run(command, async ({ db, out }) => await (await actions()).list(db, out, caller));
@@ -50,7 +50,7 @@ export function addFence(parent: Command, run: RunWithSession): readonly Command
 export function fenceFlag(): Option {
   return callFlag(
     '--fence <TICKET>',
-    'only if this ticket holds its lock; quorate lock sets $QUORATE_FENCE',
+    'only if this lock holder still holds the lock; pass $QUORATE_FENCE, which quorate lock sets',
     ticket,
   );
 }
@@ -73,5 +73,5 @@ const FENCE_EXAMPLES = `
 Examples:
   quorate fence set jobs/nightly/ jobs/nightly
   quorate fence list
-  quorate scan '~lock/'                         the tickets of all locks: the first of each has it
+  quorate scan '~lock/'                         all locks: the first key of each lock is its holder
   quorate fence remove jobs/nightly/`;

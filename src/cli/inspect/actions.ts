@@ -98,9 +98,7 @@ export async function inspectState(
   await showFacts(out, { ...stateFacts(machine), snapshotIndex, committedIndex, lastIndex });
   const behind = lastIndex - machine.appliedIndex;
   if (behind > 0) {
-    stderr.write(
-      `${behind} more in the log: the node did not know yet whether they are committed (--uncommitted)\n`,
-    );
+    stderr.write(`${behind} more in the log, not known to be committed; --uncommitted applies them too\n`);
   }
   complain(path, damage);
 }

@@ -15,7 +15,7 @@ export function addInspect(parent: Command, io: Io): void {
     .summary('show the data of a stopped node: log, state, identity, snapshots')
     .description(
       'Show the data directory of a stopped node, damaged or not, without changing it. ' +
-        'Fails with DATA_LOCKED while a node uses it. Damage is reported with its place, and the exit code is then 7.',
+        'Fails with DATA_LOCKED while a node uses it. Damage is reported with its location and exit code 7.',
     )
     .addHelpText('after', EXAMPLES);
   const add = (name: string, summary: string, about: string, target: string, look: Look): Command => {
@@ -30,7 +30,7 @@ export function addInspect(parent: Command, io: Io): void {
   add(
     'log',
     'list the entries, and check whether a node can start with the log',
-    'Print the entries of a log: index, term, kind, the operations in it and its bytes; then what a start would make of it.',
+    'Print the index, term, kind, size and operations of each log entry, then whether a node can start with this log.',
     '<DIR>',
     (actions, out, path, flags) => actions.inspectLog(out, io.stderr, path, flags),
   )
@@ -40,8 +40,8 @@ export function addInspect(parent: Command, io: Io): void {
   add(
     'state',
     'show the state: revision, digest, keys, leases, sessions',
-    'Make the state anew from the newest snapshot and the log behind it, as far as the node knew it to be committed. Of a ' +
-      'file that quorate snapshot save made: the state in it.',
+    'Rebuild and show the state from the newest snapshot and the later log entries that the node knew to be ' +
+      'committed. For a file from quorate snapshot save, show the state that it contains.',
     '<DIR|FILE>',
     (actions, out, path, flags) => actions.inspectState(out, io.stderr, path, flags),
   ).addOption(
@@ -54,14 +54,14 @@ export function addInspect(parent: Command, io: Io): void {
   add(
     'identity',
     'show the node and the cluster',
-    'Print who the node is: its id, its incarnation, its cluster, and the members that the cluster was founded with.',
+    "Print the node's id, its incarnation (the id of its data directory), its cluster, and the founding members.",
     '<DIR>',
     (actions, out, path) => actions.inspectIdentity(out, path),
   );
   add(
     'snapshot',
     'list the snapshots, and check each chunk',
-    'Print the snapshots of a data directory, or the one in a file that quorate snapshot save made; every chunk is checked.',
+    'List the snapshots in a data directory, or in a file from quorate snapshot save, and check every chunk.',
     '<DIR|FILE>',
     (actions, out, path) => actions.inspectSnapshot(out, path),
   );

@@ -19,7 +19,7 @@ export function addPut(parent: Command, run: RunWithSession): Command {
     .addOption(callFlag('--if-absent', 'only if the key does not exist (otherwise exit code 4)'))
     .addOption(callFlag('--if-present', 'only if the key exists'))
     .addOption(
-      callFlag('--if-revision <N>', 'only if this change was the last one of the key', wholeNumber(1)),
+      callFlag('--if-revision <N>', 'only if the key was last modified at revision N', wholeNumber(1)),
     )
     .addOption(
       callFlag(
@@ -73,7 +73,7 @@ export function addDelete(parent: Command, run: RunWithSession): Command {
     .argument('[KEY]', '', utf8('key'))
     .addOption(callFlag('--prefix <PREFIX>', 'delete every key that begins with it', utf8('prefix')))
     .addOption(
-      callFlag('--if-revision <N>', 'only if this change was the last one of the key', wholeNumber(1)),
+      callFlag('--if-revision <N>', 'only if the key was last modified at revision N', wholeNumber(1)),
     )
     .addOption(callFlag('--yes', 'allow the empty prefix, which deletes all keys'))
     .addOption(fenceFlag())
@@ -99,7 +99,7 @@ function deleteTarget(key: string | undefined, flags: DeleteFlags): string | { r
   }
   if (key !== undefined) return key;
   if (ifRevision !== undefined) {
-    throw new QuorateError('INVALID_ARGUMENT', '--if-revision applies to one key, --prefix to many');
+    throw new QuorateError('INVALID_ARGUMENT', '--if-revision cannot be used with --prefix');
   }
   if (prefix === '' && !yes) {
     throw new QuorateError('INVALID_ARGUMENT', 'the empty prefix means all keys', {
@@ -113,7 +113,8 @@ export function addScan(parent: Command, run: RunWithSession): Command {
   return withReadFlags(parent.command('scan'))
     .summary('list keys that begin with a prefix')
     .description(
-      'List keys that begin with PREFIX, in order of their bytes; without PREFIX all keys but the records of nodes (~backup/, ~drill/, ~failover/).',
+      'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys except those that the nodes ' +
+        'write themselves (~backup/, ~drill/, ~failover/).',
     )
     .argument('[PREFIX]', '', utf8('prefix'), '')
     .addOption(
@@ -123,16 +124,12 @@ export function addScan(parent: Command, run: RunWithSession): Command {
     .addOption(flag('--keys-only', 'without the values'))
     .addOption(unless(flag('--count', 'only the number of keys'), ({ limit }) => limit !== undefined))
     .addOption(
-      callFlag(
-        '--min-mod-revision <N>',
-        'only keys whose last change has at least this revision',
-        wholeNumber(1),
-      ),
+      callFlag('--min-mod-revision <N>', 'only keys last modified at this revision or later', wholeNumber(1)),
     )
     .addOption(
       callFlag(
         '--max-mod-revision <N>',
-        'only keys whose last change has at most this revision',
+        'only keys last modified at this revision or earlier',
         wholeNumber(1),
       ),
     )
@@ -153,7 +150,7 @@ export function addScan(parent: Command, run: RunWithSession): Command {
     .addHelpText('after', SCAN_EXAMPLES)
     .action(async (prefix: string, flags: ScanFlags, command: Command) => {
       if (flags.count === true && flags.limit !== undefined) {
-        throw new QuorateError('INVALID_ARGUMENT', '--count ignores --limit: use one of them');
+        throw new QuorateError('INVALID_ARGUMENT', '--count cannot be used with --limit');
       }
       await run(command, async ({ db, out }) => {
         const { scan } = await import('./actions.ts');
@@ -190,14 +187,14 @@ function withReadFlags(command: Command): Command {
   );
   const bound = flag(
     '--max-staleness <TIME>',
-    'from any node whose state is at most this old, such as 500ms',
+    'read from any node whose state is at most this old, such as 500ms',
     duration,
   );
   return command
     .addOption(unless(level, (typed) => typed['maxStaleness'] !== undefined))
     .addOption(unless(bound, (typed) => typed['level'] !== undefined && typed['level'] !== 'bounded'))
-    .addOption(flag('--min-revision <N>', 'from a state that has at least this revision', wholeNumber(1)))
-    .addOption(callFlag('--revision <N>', 'the state at this revision', wholeNumber(1)));
+    .addOption(flag('--min-revision <N>', 'read a state at this revision or later', wholeNumber(1)))
+    .addOption(callFlag('--revision <N>', 'read the state at this revision', wholeNumber(1)));
 }
 
 function signed64(text: string): bigint {
@@ -219,7 +216,7 @@ const GET_EXAMPLES = `
 Examples:
   quorate get config/colour
   quorate get config/motd -o raw > motd.txt
-  quorate get config/colour --max-staleness 500ms   # from any node with a state of at most this age
+  quorate get config/colour --max-staleness 500ms   # from any node that is at most 500 ms behind
   quorate get config/colour --level local
   quorate get config/colour --revision 17`;
 
@@ -234,7 +231,7 @@ Examples:
   quorate scan jobs/ --reverse --limit 10
   quorate scan --count
   quorate scan config/ --revision 17
-  quorate scan config/ --min-mod-revision 18   # what has changed since
+  quorate scan config/ --min-mod-revision 18   # keys modified after revision 17
   quorate scan jobs/ -o json | while read -r job; do …; done`;
 
 const INCREMENT_EXAMPLES = `

@@ -79,7 +79,7 @@ function endless(): QuorateError {
 
 export async function revoke(db: Db, out: Output, id: bigint): Promise<void> {
   const deleted = await db.leases.revoke(id);
-  const sentence = `revoked, with ${deleted} ${deleted === 1 ? 'key' : 'keys'}`;
+  const sentence = `revoked; deleted ${deleted} ${deleted === 1 ? 'key' : 'keys'}`;
   await out.one({ json: { lease: id.toString(), deleted }, raw: String(deleted), cells: [sentence] });
 }
 

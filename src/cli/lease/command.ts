@@ -14,13 +14,13 @@ export function addLease(parent: Command, run: RunWithSession): readonly Command
   const lease = parent
     .command('lease')
     .summary('grant, renew, revoke and list leases')
-    .description('Leases: keys that are put with one (put --lease ID) are deleted when it ends.')
+    .description('Manage leases. When a lease ends, the keys attached to it (put --lease ID) are deleted.')
     .addHelpText('after', LEASE_EXAMPLES);
   return [
     lease
       .command('grant')
       .summary('make a lease, and print its id')
-      .argument('<TIME>', 'time after which it ends unless it is renewed: 30s, 500ms, 5m, 1h', lifetime)
+      .argument('<TIME>', 'time to live, such as 30s, 500ms, 5m or 1h', lifetime)
       .addOption(callFlag('--id <ID>', 'id of the lease; by default the cluster chooses one', leaseId))
       .action(async (ttlMs: number, { id }: { readonly id?: bigint }, command: Command) => {
         await run(command, async ({ db, out }) => await (await actions()).grant(db, out, { ttlMs, id }));
@@ -36,9 +36,9 @@ export function addLease(parent: Command, run: RunWithSession): readonly Command
       .command('keep-alive')
       .summary('renew a lease until interrupted')
       .description(
-        'Renew a lease three times in its time to live, and print a line each time, until Ctrl-C or SIGTERM, which ' +
-          'leave the lease as it is: exit code 0. Exit code 3 if the lease has ended. --timeout applies to each renewal; one ' +
-          'that fails is repeated, because an outage of the cluster ends no lease.',
+        'Renew a lease every third of its time to live, and print a line each time. Ctrl-C or SIGTERM exits with ' +
+          'code 0 and does not revoke the lease. Exit code 3 if the lease has ended. --timeout applies to each ' +
+          'renewal. A failed renewal is retried, because leases do not expire while the cluster is unavailable.',
       )
       .argument('<ID>', '', leaseId)
       .addOption(callFlag('--once', 'renew it once and exit'))

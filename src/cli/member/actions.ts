@@ -108,7 +108,7 @@ function toleratedBy(voters: number): number {
 
 function toleranceOf(voters: number): string {
   const failures = toleratedBy(voters);
-  const survives = failures === 0 ? 'stops if one of them fails' : `tolerates ${failures} failed`;
+  const survives = failures === 0 ? 'stops if one of them fails' : `tolerates the loss of ${failures}`;
   return `warning: with ${voters} ${voters === 1 ? 'voter' : 'voters'} the cluster ${survives}; quorate member add ID adds one`;
 }
 

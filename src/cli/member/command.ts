@@ -4,15 +4,15 @@ import { addClientFlags, readClientFlags } from '../command/client-session.ts';
 import type { Io } from '../terminal/io.ts';
 
 const ABOUT = `
-A member is known by its name (--id), and keeps it. A node that comes back with its data lost, damaged or older than it was, or on
-another machine, takes its place again by itself: start it as always. Only a name that is new, or was removed, has to be let in.
-All others go on being started as they were.
+A member is identified by its name (--id). A node whose data is lost, damaged or an older copy, or that has moved to
+another machine, rejoins automatically: start it as usual. Only a new or previously removed name needs member add.
+The other nodes keep their start options.
 
 Examples:
-  quorate member add n4        # from anywhere, before n4 is started or after; it has a vote once it has all data
+  quorate member add n4        # on any machine, before or after starting n4; n4 votes once it has caught up
   quorate start --id n4 --data /var/lib/quorate --cluster prod --tls /etc/quorate \\
-    --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n4=10.0.0.4:7401 --client 10.0.0.4:7400   # some members, and itself
-  quorate member remove n2     # dead or alive`;
+    --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n4=10.0.0.4:7401 --client 10.0.0.4:7400   # some members, plus n4
+  quorate member remove n2     # whether or not n2 is running`;
 
 export function addMember(parent: Command, io: Io): Command {
   const member = parent
@@ -29,9 +29,10 @@ export function addMember(parent: Command, io: Io): Command {
   addClientFlags(member.command('add'))
     .summary('add a node')
     .description(
-      'Add a node with this name. If it is running, the command waits until it is a voter; --timeout applies to each answer.',
+      'Add a node with this name. If the node is running, wait until it is a voter. --timeout limits each wait for ' +
+        'the cluster, not the time that the node needs to catch up.',
     )
-    .argument('<ID>', 'its id')
+    .argument('<ID>', 'name of the node (its --id)')
     .action(async (id: string, _flags: object, command: Command) => {
       const { reach, timeoutMs, out } = readClientFlags(command, io);
       const { changeMembers } = await import('./actions.ts');
@@ -42,7 +43,7 @@ export function addMember(parent: Command, io: Io): Command {
     .description(
       'Remove a node, running or not. It then answers no requests. Refused if the other nodes would have no majority.',
     )
-    .argument('<ID>', 'its id')
+    .argument('<ID>', 'name of the node (its --id)')
     .action(async (id: string, _flags: object, command: Command) => {
       const { reach, timeoutMs, out } = readClientFlags(command, io);
       const { changeMembers } = await import('./actions.ts');

@@ -10,8 +10,8 @@ export function addSession(parent: Command, run: RunWithSession): readonly Comma
     .command('session')
     .summary('list and close the sessions of clients')
     .description(
-      'Sessions: a client opens one with its first write, so that each write takes effect at most once. One caller can have as many ' +
-        'as are free.',
+      'Manage sessions. A client opens a session with its first write, so that each write takes effect at most once. ' +
+        'A caller can hold no more sessions than remain free, so a single caller gets at most half of the limit.',
     )
     .addHelpText('after', SESSION_EXAMPLES);
   return [

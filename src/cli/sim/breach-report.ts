@@ -120,7 +120,7 @@ export function breachText(breach: Breach): string {
       : `${many} (${plan.size} nodes; found in ${runs} runs)`,
     ...(places.length === 0 ? [] : scheduleTable(plan, places).map((line) => `  ${line}`)),
     '',
-    `the end of the story`,
+    `last events of the run`,
     ...story.map((line) => `  ${line}`),
     '',
     `replay: ${replay}`,

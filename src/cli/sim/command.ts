@@ -14,76 +14,76 @@ const MINUTES_MAX = 1_440;
 export function addSim(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
   const command = parent
     .command('sim')
-    .summary('whole clusters under simulated time, with faults; looks for a law that breaks')
+    .summary('simulate clusters with faults, and check their invariants')
     .description(
       'Run whole clusters in this process: real nodes, real clients, and a simulated clock, network and disk. A seed ' +
-        'draws the size of the cluster, its timing and its faults, and is the same history every time. Each is judged ' +
-        'by what Raft promises and by what clients saw. It stores nothing and opens no port.',
+        'determines the cluster size, timing and faults, and always produces the same run. Each run is checked ' +
+        'against invariants ("laws") of Raft and of the results that clients see. Writes no files and opens no ports.',
     )
-    .addOption(callFlag('--seed <N>', 'the first seed; default: a fresh one', wholeNumber(0, SEED_MAX)))
+    .addOption(callFlag('--seed <N>', 'the first seed; default: random', wholeNumber(0, SEED_MAX)))
     .addOption(
       callFlag(
         '--seeds <N>',
-        'how many, one after the other; default 1 with --seed, no end with --until, else 10',
+        'number of consecutive seeds to run; default: unlimited with --until, 1 with --seed, else 10',
         wholeNumber(1, SEEDS_MAX),
       ),
     )
     .addOption(callFlag('--minutes <M>', 'simulated minutes of each seed; default 2', minutes))
-    .addOption(callFlag('--nodes <N>', '3 or 5; default: the seed draws it', clusterSize))
+    .addOption(callFlag('--nodes <N>', '3 or 5; default: chosen by the seed', clusterSize))
     .addOption(
       callFlag(
         '--load <LOAD>',
-        'full: about 50 operations a second; light: few, so that hours cost less; heavy: hundreds of keys at once too, ' +
-          'clients who do not read, and disks that run short; default full',
+        'full: about 50 operations per second; light: fewer, for long runs; heavy: adds requests with 100 keys, ' +
+          'clients that do not read their replies, and nearly full disks; default full',
         oneOf('full', 'light', 'heavy'),
       ),
     )
     .addOption(
       callFlag(
         '--snapshots <WHEN>',
-        'often: nodes make them all the time and compact their logs; never; default often',
+        'whether nodes take snapshots and compact their logs: often or never; default often',
         oneOf('often', 'never'),
       ),
     )
     .addOption(
       callFlag(
         '--reads <LEVELS>',
-        'every: bounded ones too; plain: linearizable and local; default: every in some seeds',
+        'read levels: plain (linearizable and local) or every (also bounded); default: chosen by the seed',
         oneOf('every', 'plain'),
       ),
     )
     .addOption(
       callFlag(
         '--watches <WHEN>',
-        'often: some clients watch; never; default often, without snapshots never',
+        'whether some clients use watches: often or never; default: same as --snapshots',
         oneOf('often', 'never'),
       ),
     )
     .addOption(
       callFlag(
         '--locks <WHEN>',
-        'often: some clients take a lock, and write with its token; never; default often, without watches never',
+        'whether some clients take a lock and write with its token: often or never; default: same as --watches',
         oneOf('often', 'never'),
       ),
     )
     .addOption(
       callFlag(
         '--extras <WHEN>',
-        'often: what seeds have drawn beside the rest since many were kept; never; default often, without locks never',
+        'whether to include newer kinds of faults: often, or never to replay older seeds; default: same as --locks',
         oneOf('often', 'never'),
       ),
     )
-    .addOption(callFlag('--faults <KINDS>', 'kinds of faults, with commas between; default all', words))
+    .addOption(callFlag('--faults <KINDS>', 'comma-separated kinds of faults; default all', words))
     .addOption(
-      callFlag('--only <PLACES>', 'of the faults of a seed only these, by number; none for none', places),
+      callFlag('--only <PLACES>', 'inject only these faults of the seed: numbers like 3,9, or none', places),
     )
     .addOption(
-      callFlag('--until <TIME>', 'begin no seed after so much real time, like 90s, 10m or 2h', realTime),
+      callFlag('--until <TIME>', 'stop starting seeds after this much real time: 90s, 10m, 2h', realTime),
     )
-    .addOption(callFlag('--twice', 'run every seed twice, and compare'))
-    .addOption(callFlag('--fail-fast', 'end with the first seed that breaks a law'))
-    .addOption(callFlag('--trace', 'tell the story of every seed on standard error'))
-    .addOption(callFlag('--profile', 'say where the processor time goes'));
+    .addOption(callFlag('--twice', 'run every seed twice, and check that the runs are identical'))
+    .addOption(callFlag('--fail-fast', 'stop at the first seed that violates an invariant'))
+    .addOption(callFlag('--trace', 'print the events of every run on standard error'))
+    .addOption(callFlag('--profile', 'report where CPU time is spent'));
   return addOutputFlag(command)
     .addHelpText('after', SIM_HELP)
     .action(async () => {
@@ -131,6 +131,6 @@ Examples:
   quorate sim --seeds 100 --faults crash,partition,slow-disk
   quorate sim --seed 7 --only 3,9 --trace
 
-A seed that breaks a law is told with its faults, of which those that matter are found by running it again
-without the others, and with the command that replays it; the exit code is then 1. With -o json there is one
-line for each seed, for each breach, and for the whole.`;
+If a seed violates an invariant, it is rerun with fewer faults to find those that cause the violation. The report
+lists these faults and the command that replays the seed, and the exit code is 1. With -o json, the output has one
+line for each seed that passes, one for each violation, and one for the summary.`;

@@ -112,7 +112,7 @@ class Campaign {
     if (this.#flags.twice === true) {
       const { hash } = await runPlan(plan);
       if (hash !== result.hash)
-        throw new Error(`the same seed is the same history: one run is ${result.hash}, another ${hash}`);
+        throw new Error(`runs of one seed must be identical: their hashes are ${result.hash} and ${hash}`);
     }
     this.#tally.add(result);
     if (this.#out.format === 'json') await this.#line({ type: 'seed', ...result });
@@ -123,7 +123,7 @@ class Campaign {
     const what = error instanceof Error ? error.message.split('\n', 1)[0] : String(error);
     this.#progress.say(`seed ${plan.seed} broke: ${what}`);
     this.#progress.say(
-      `looking for the faults that matter; it is ${replayCommand(plan.seed, null, this.#flags)}`,
+      `searching for the faults that cause it; full run: ${replayCommand(plan.seed, null, this.#flags)}`,
     );
     const breach = await investigate(plan, places, error, this.#flags);
     if (this.#out.format === 'json') return await this.#line(breachJson(breach));
@@ -167,8 +167,8 @@ function planOptions(flags: SimFlags): PlanOptions {
 /** Returns how many seeds to run; null if only `--until` limits their number. */
 function seedCount({ seed, seeds, only, until }: SimFlags): number | null {
   if (only !== undefined && (seed === undefined || (seeds ?? 1) !== 1)) {
-    throw new QuorateError('INVALID_ARGUMENT', '--only speaks of the faults of one seed', {
-      details: { hint: 'give --seed, and no --seeds' },
+    throw new QuorateError('INVALID_ARGUMENT', '--only requires exactly one seed', {
+      details: { hint: 'pass --seed and omit --seeds' },
     });
   }
   if (seeds !== undefined) return seeds;

@@ -47,12 +47,12 @@ export function summaryText(summary: Summary): string {
   const processorTime = `${(cpuMs / 1_000).toFixed(1)} s, in ${(elapsedMs / 1_000).toFixed(1)} s`;
   const held = [
     ['simulated hours', tally.simulatedHours.toFixed(2)],
-    ['operations', `${tally.operations}, ${perSecond.toFixed(0)} in a simulated second`],
-    ['unknown', `${tally.unknown}, which may have happened or not`],
-    ['refused', `${tally.refused}, for there was too much to do`],
+    ['operations', `${tally.operations}, ${perSecond.toFixed(0)} per simulated second`],
+    ['unknown', `${tally.unknown}, which may or may not have taken effect`],
+    ['refused', `${tally.refused}, because of overload`],
     ['entries committed', String(tally.committed)],
-    ['told to watchers', `${tally.watched} revisions`],
-    ['locks', `${tally.grants} grants, ${tally.refusals} writes kept out that came too late`],
+    ['sent to watchers', `${tally.watched} revisions`],
+    ['locks', `${tally.grants} grants, ${tally.refusals} writes with a stale token refused`],
     ['events', String(tally.events)],
   ];
   const speed = ['simulated hours per core-minute', hoursPerCoreMinute(summary).toFixed(2)];
@@ -66,7 +66,7 @@ export function summaryText(summary: Summary): string {
   const shares = (rooms ?? []).map(({ room, percent }) => [room, `${percent.toFixed(1)} %`]);
   return [
     ...table(rows),
-    ...section('faults that met somebody', faults),
+    ...section('faults that took effect', faults),
     ...section('where the processor time went', shares),
   ]
     .map((line) => `${line}\n`)

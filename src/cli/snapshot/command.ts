@@ -43,7 +43,7 @@ function interval(text: string): number {
   const [, count, unit = ''] = /^(\d+)([smhd])$/.exec(text) ?? [];
   const ms = Number(count) * (UNIT_MS.get(unit) ?? Number.NaN);
   if (ms >= INTERVAL_MS.min && ms <= INTERVAL_MS.max) return ms;
-  throw new InvalidArgumentError('it is a time like 30m, 6h or 1d, from 1s to 7d.');
+  throw new InvalidArgumentError('it must be a time like 30m, 6h or 1d, from 1s to 7d.');
 }
 
 function addSave(parent: Command, io: Io, interruptible: RunInterruptible): void {
@@ -54,9 +54,9 @@ function addSave(parent: Command, io: Io, interruptible: RunInterruptible): void
     )
     .description(
       'Save a snapshot of all keys to a file. It contains every write that was acknowledged before the command began. ' +
-        'It is read from a follower if possible, and checked after the download. Only then it gets ' +
-        'the name FILE and replaces an older file of that name. If anything fails, nothing changes. Links are followed; ' +
-        'devices and pipes are refused.',
+        'The snapshot is downloaded from a follower if possible, verified, and only then renamed to FILE, replacing ' +
+        'any existing file. If a step fails, FILE is unchanged. Symbolic links are followed; devices and pipes are ' +
+        'refused.',
     )
     .argument('<FILE>', '', filePath)
     .addHelpText('after', SAVE_HELP);
@@ -64,7 +64,7 @@ function addSave(parent: Command, io: Io, interruptible: RunInterruptible): void
     .addOption(
       flag(
         '--timeout <TIME>',
-        'time without data after which another node is tried, at least 3s while a node makes the snapshot; default 5s',
+        'try another node after this long without data (at least 3s while a node prepares the snapshot); default 5s',
         duration,
       ),
     )
@@ -77,21 +77,18 @@ function addSave(parent: Command, io: Io, interruptible: RunInterruptible): void
     .addOption(
       callFlag(
         '--every <TIME>',
-        'keep running, and save a snapshot in the folder FILE at this interval: 30m, 6h or 1d',
+        'keep running, and save a snapshot at this interval, such as 30m, 6h or 1d; FILE is then a folder',
         interval,
       ),
     )
     .addOption(
-      callFlag('--keep <COUNT>', `with --every: how many of them to keep, default ${KEPT}`, wholeNumber(1)),
+      callFlag('--keep <COUNT>', `with --every: how many snapshots to keep; default ${KEPT}`, wholeNumber(1)),
     );
   addOutputFlag(save).action(async (file: string) => {
     const { reach, timeoutMs, out } = readClientFlags(save, io);
     const { data, every, keep } = save.opts<SaveFlags>();
     if (every === undefined && keep !== undefined)
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
-        '--keep is only for --every, and deletes nothing without it',
-      );
+      throw new QuorateError('INVALID_ARGUMENT', '--keep requires --every');
     if (data !== undefined) {
       const { saveStopped } = await import('./save-stopped.ts');
       return await interruptible((interrupt) => saveStopped(out, io.stderr, { file, data, interrupt }));
@@ -113,8 +110,8 @@ function addVerify(parent: Command, io: Io): void {
     .command('verify')
     .summary('check a snapshot file')
     .description(
-      'Check every byte of a snapshot file, and that its state matches its digest. If it is damaged: exit ' +
-        'code 7 and the number of each damaged chunk. Needs memory for all keys, but not for their values.',
+      'Check every byte of a snapshot file, and that its state matches its digest. If the file is damaged, list ' +
+        'the damaged chunks and exit with code 7. Needs memory for all keys, but not for their values.',
     )
     .argument('<FILE>');
   addOutputFlag(verify).action(async (file: string) => {
@@ -129,9 +126,9 @@ function addRestore(parent: Command, io: Io, interruptible: RunInterruptible): v
     .command('restore')
     .summary('make the data directories of a new cluster from a snapshot file')
     .description(
-      'Make the data directories of a new cluster from a snapshot file, one for each member, and print them. Copy each ' +
-        'to its machine and start it there with quorate start. A damaged file is refused, and nothing that is there ' +
-        'is overwritten.',
+      'Create the data directories of a new cluster from a snapshot file, one per member, and print their paths. ' +
+        'Copy each to its machine and run quorate start there. A damaged snapshot is refused, and existing files ' +
+        'are never overwritten.',
     )
     .argument('<FILE>')
     .requiredOption('--peers <ID=HOST:PORT,…>', 'all members of the new cluster, as for quorate start')
@@ -140,7 +137,12 @@ function addRestore(parent: Command, io: Io, interruptible: RunInterruptible): v
       callFlag('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
     )
     .addOption(
-      flag('-o <FORMAT>', 'table, json or raw; table on a terminal, else raw', format, 'QUORATE_OUTPUT'),
+      flag(
+        '-o <FORMAT>',
+        'table, json or raw; default: table on a terminal, else raw',
+        format,
+        'QUORATE_OUTPUT',
+      ),
     )
     .addHelpText('after', RESTORE_HELP)
     .action(async (file: string) => {
@@ -162,28 +164,30 @@ Backup and restore in three commands:
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401`;
 
 const SAVE_HELP = `
-Backups by schedule, as a service of its own. Each is checked before older ones of this schedule and cluster are deleted; other
-files are left alone. While no node answers it tries again, and SIGTERM ends it with exit code 0:
+For scheduled backups, run the command as a service. It verifies each new snapshot before it deletes older scheduled
+snapshots of the same cluster, and leaves other files alone. It retries while no node answers, and exits with code 0
+on SIGTERM:
   quorate snapshot save /var/backups/quorate --every 6h --keep 28
 
-When a majority of the nodes has lost its disks for good, no cluster is left to ask. Stop a node that still has its data, and
-make a new cluster of that:
+If a majority of the nodes have lost their data permanently, the cluster cannot provide a snapshot. Stop a node that
+still has its data, and create a new cluster from its data directory:
   quorate snapshot save rescued.snapshot --data /var/lib/quorate
   quorate snapshot restore rescued.snapshot …
-It has every write that this node had, also those of which it did not know yet whether they were acknowledged. What others
-acknowledged without it is missing: the command says how far it goes. Of several directories that are left, restore the one
-with the highest term, then the highest index. A damaged one is refused with exit code 7.`;
+This snapshot contains every write that the node had, including writes that it did not yet know to be committed. Writes
+that the other nodes committed without it are missing. The command prints the last term and index: if several data
+directories remain, restore the one with the highest term, then the highest index. A damaged directory is refused with
+exit code 7.`;
 
 const RESTORE_HELP = `
-What is as it was: every key, its value, its revisions and its version, and the fences that are made of them. What is not:
-  revisions   go on 10^12 above the snapshot's, so that none comes again that the old cluster gave since
-  history     begins with the restore; reads of older revisions end with COMPACTED
-  leases      have all of their time again from the first start on; ids stay
-  sessions    end; programs that knew the old cluster connect anew
-The old cluster and the new one refuse each other, and each other's clients.
+A restore preserves every key with its value, revisions and version, and therefore the fencing tokens. These change:
+  revisions   continue 10^12 above the snapshot's, so that no revision issued by the old cluster is reused
+  history     begins at the restore; reads of older revisions fail with COMPACTED
+  leases      keep their ids, and get their full time to live again when the cluster first starts
+  sessions    are closed; clients of the old cluster must connect again
+The old and the new cluster reject each other's nodes and clients.
 
 Example:
   quorate snapshot restore monday.snapshot --output restored --cluster prod \\
     --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401
-  scp -r restored/n1 10.0.0.1:/var/lib/quorate     # and the others to theirs
+  scp -r restored/n1 10.0.0.1:/var/lib/quorate     # likewise for n2 and n3
   quorate start --id n1 --data /var/lib/quorate --cluster prod --peers …`;

@@ -12,7 +12,7 @@ import { writeAll } from './new-file.ts';
  */
 const SILENCE_MS_MIN = 3_000;
 
-const OLDER = 'Nodes of an older version make no snapshots for clients.';
+const OLDER = 'the node may run an older version that does not serve snapshots';
 
 export interface DownloadOptions {
   readonly reach: Reach;
@@ -37,7 +37,7 @@ export async function download(
   } catch (cause) {
     if (QuorateError.is(cause) || interrupt.aborted) throw cause;
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('UNAVAILABLE', `${client} broke off: ${why}`, { cause });
+    throw new QuorateError('UNAVAILABLE', `the download from ${client} failed: ${why}`, { cause });
   }
 }
 
@@ -46,6 +46,6 @@ function ask(reach: Reach, client: string, timeoutMs: number, signal: AbortSigna
     const request = askAt(reach, client, `/v1/snapshot?timeoutMs=${timeoutMs}`, signal, resolve);
     request.on('error', reject);
     const silenceMs = Math.max(timeoutMs, SILENCE_MS_MIN);
-    request.setTimeout(silenceMs, () => request.destroy(new Error(`nothing came for ${silenceMs} ms`)));
+    request.setTimeout(silenceMs, () => request.destroy(new Error(`no data received for ${silenceMs} ms`)));
   });
 }

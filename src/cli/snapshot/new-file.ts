@@ -50,14 +50,14 @@ async function placeFor(file: string): Promise<string> {
 export function refused(file: string, why: string, cause?: unknown): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', `no snapshot can be saved as ${file}: ${why}`, {
     cause,
-    details: { hint: 'use a new file, or one to replace' },
+    details: { hint: 'give the path of a new file, or of a regular file to replace' },
   });
 }
 
 export async function create(file: string): Promise<FileHandle> {
   return await open(file, 'w', 0o600).catch((cause: unknown) => {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('INVALID_ARGUMENT', `no file can be created there: ${why}`, { cause });
+    throw new QuorateError('INVALID_ARGUMENT', `cannot create the snapshot file: ${why}`, { cause });
   });
 }
 

@@ -54,7 +54,7 @@ export async function saveRegularly(
       if (interrupt.aborted) return;
       waitMs = Math.min(retryMs, everyMs);
       retryMs *= 2;
-      report(error, `no snapshot is saved until this is over; the next attempt is in ${waitMs / 1_000} s`);
+      report(error, `no snapshot is saved until this is fixed; the next attempt is in ${waitMs / 1_000} s`);
       continue;
     }
     retryMs = RETRY_MS;

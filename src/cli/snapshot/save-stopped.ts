@@ -63,7 +63,7 @@ function hintFor(code: ErrorCode, data: string): string | null {
   }
   if (code !== 'CORRUPT' && code !== 'RECOVERING') return null;
   return (
-    `nothing was saved, and nothing changed there. Save the directory of another node in the same way, or an older copy ` +
+    `nothing was saved or changed. Save the directory of another node in the same way, or an older copy ` +
     `of this one; or restore the last snapshot file. quorate inspect log ${data} shows what is damaged`
   );
 }
@@ -74,9 +74,9 @@ function hintFor(code: ErrorCode, data: string): string | null {
  */
 function whatIsInIt({ nodeId, machine, origin, committedIndex, passedOver }: LastCopy): string {
   const { last, membership } = origin;
-  const lines = passedOver.map((damage) => `damaged, and passed over: ${damage}`);
+  const lines = passedOver.map((damage) => `skipped damaged data: ${damage}`);
   lines.push(
-    `it has all data of ${nodeId}: up to revision ${machine.revision}, index ${last.index} of term ${last.term}`,
+    `saved all data of ${nodeId}: up to revision ${machine.revision}, index ${last.index} of term ${last.term}`,
   );
   if (membership.voters.length > 1) {
     if (last.index > committedIndex) {
@@ -85,7 +85,7 @@ function whatIsInIt({ nodeId, machine, origin, committedIndex, passedOver }: Las
       );
     }
     lines.push(
-      `missing is what the others acknowledged without ${nodeId}, if anything. Is another directory left? Save it too, and ` +
+      `any writes committed without ${nodeId} are missing. If other data directories remain, save them too and ` +
         'restore the one with the highest term, then the highest index',
     );
   }

@@ -25,9 +25,9 @@ export function addStart(parent: Command, io: Io, ends: (code: ExitCode) => void
     .command('start')
     .summary('run one node of a cluster')
     .description(
-      'Run one node in the foreground. Once it serves, it prints one JSON line {"event":"ready",…} on standard ' +
-        'output; its log goes to standard error. SIGTERM or Ctrl-C stops it gracefully (a leader hands over first), ' +
-        'a second one at once.',
+      'Run one node in the foreground. When it is ready, it prints one JSON line {"event":"ready",…} on standard ' +
+        'output; its log goes to standard error. SIGTERM or Ctrl-C stops it gracefully (a leader first transfers ' +
+        'leadership). A second signal stops it immediately.',
     );
   addSettingFlags(command);
   command
@@ -71,7 +71,7 @@ export function addConfig(parent: Command, io: Io): Command {
 }
 
 function addSettingFlags(command: Command): Command {
-  const file = flag('--config <FILE>', 'JSON file of settings, its keys named as in quorate config print');
+  const file = flag('--config <FILE>', 'JSON file of settings; quorate config print lists the keys');
   command.addOption(file.helpGroup(GROUPS.node));
   for (const row of SETTINGS) {
     const { key, metavar, group, about } = row;
@@ -101,9 +101,10 @@ async function settingsInput(
 }
 
 const START_HELP = `
-Every flag is also a variable and a key of the configuration file; a flag wins over a variable, a variable over
-the file. Exit codes: 0 stopped, 1 failed (ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_CLUSTER, …),
-2 settings, 4 another process runs as this node (INCARNATION_FENCED), 7 the disk or the data on it (IO_FAILED, CORRUPT).
+Every setting can also be given as an environment variable or in the configuration file. Flags override variables,
+and variables override the file. Exit codes: 0 stopped, 1 failed (ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE,
+WRONG_CLUSTER, …), 2 invalid settings, 4 another process runs as this node (INCARNATION_FENCED), 7 disk failure or
+damaged data (IO_FAILED, CORRUPT).
 
 A node whose data is lost, damaged or an older copy rejoins its cluster by itself: start it as usual.
 

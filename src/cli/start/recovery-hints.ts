@@ -28,7 +28,7 @@ function certsCommand({ id, peers, tls = null }: NodeSettings): string {
   const output = isMadeThere ? path.dirname(tls) : 'certs';
   const command = `quorate certs --output ${shellWord(output)} --peers ${shellWord(own.join())}`;
   const copy = isMadeThere || tls === null ? '' : ` && cp ${output}/${id}/* ${shellWord(tls)}`;
-  return `where ${output} has the ca.key of the cluster, this makes the certificate of ${id}:\n  ${command}${copy}`;
+  return `to issue a certificate for ${id}, run this where ${output} has the cluster's ca.key:\n  ${command}${copy}`;
 }
 
 function wayBack({ id, clusterName, dataDir, peers }: NodeSettings, line: string): string {
@@ -36,11 +36,11 @@ function wayBack({ id, clusterName, dataDir, peers }: NodeSettings, line: string
   const members = peers.map((peer) => `${peer.id}=${formatEndpoint(peer.address)}`).join();
   const restored = shellWord(`${dataDir}.restored`);
   return (
-    `no other node has this data. Save what can be read of it, hear what may be missing, and go on with that:\n` +
+    `no other node has this data. Save what is readable (the command reports what may be missing) and restore it:\n` +
     `  quorate snapshot save rescued.snapshot --data ${shellWord(dataDir)}\n` +
     `  quorate snapshot restore rescued.snapshot --peers ${shellWord(members)} --cluster ${shellWord(clusterName)} --output ${restored}\n` +
     `  ${away} && mv ${restored}/${id} ${shellWord(dataDir)} && ${line}\n` +
-    `or put back a copy of ${dataDir}, or begin with nothing:\n  ${away} && ${line}`
+    `or put back a copy of ${dataDir}, or start with an empty store:\n  ${away} && ${line}`
   );
 }
 

@@ -129,7 +129,7 @@ function warn(settings: NodeSettings, log: Logger): void {
   if (settings.insecure) {
     log.warn(
       {},
-      'insecure: nothing is encrypted and nobody is authenticated: any process that reaches the peer port can take the place of a member that is away; keep the ports in a trusted network',
+      'insecure: connections are not encrypted or authenticated: any process that reaches the peer port can impersonate a member that is down; keep the ports in a trusted network',
     );
   }
   if (settings.peers.length % 2 === 0) {

@@ -12,8 +12,8 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
   return addClientFlags(parent.command('status'))
     .summary('show the state of all nodes')
     .description(
-      'Show the state of every member, with or without a majority. Exit code 0 if at least one node answers, ' +
-        '5 if none does. One endpoint that answers is enough to find the others.',
+      'Show the state of every member, even if the cluster has no quorum. Exit code 0 if at least one node ' +
+        'answers, 5 if none does. One endpoint that answers is enough to find the others.',
     )
     .addOption(
       flag('--check', 'exit code 7 unless all members are running, have disk space and agree on a leader'),

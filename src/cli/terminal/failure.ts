@@ -36,7 +36,7 @@ function hintOf(
 ): string | undefined {
   if (operation === undefined) return hint ?? HINTS[code];
   const command = `quorate resolve ${operation}${endpoints === undefined ? '' : ` --endpoints ${endpoints}`}`;
-  return `within a minute, ${command} finds out, and cancels it if it has not taken effect`;
+  return `within a minute, run ${command} to learn whether the write took effect, and to cancel it if not`;
 }
 
 const IS_IT_RUNNING =
@@ -46,15 +46,15 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
   UNAVAILABLE: IS_IT_RUNNING,
   UNAUTHENTICATED:
     '--tls DIR or QUORATE_TLS names a folder with the ca.crt of the cluster and a certificate for this client, which quorate certs ' +
-    'makes; --access-token takes the place of the certificate, not of ca.crt',
+    'makes; --access-token replaces the client certificate, but not ca.crt',
   NO_QUORUM:
     'quorate doctor shows the cause and what to do; get --level local reads without a majority; ' +
-    'quorate snapshot save --help tells what to do when that is lost for good',
+    'quorate snapshot save --help explains how to recover if the majority is lost permanently',
   NO_SPACE:
     'quorate status shows the nodes that are short of space; writes continue once there is space again',
-  CONFLICT: 'read the key again and repeat the command if it is still right',
+  CONFLICT: 'read the key again and retry if the change still applies',
   LOCK_LOST:
-    'a longer --ttl outlives longer pauses; put --fence "$QUORATE_FENCE" keeps out what a command writes too late',
+    'raise --ttl to survive longer pauses; put --fence "$QUORATE_FENCE" is refused once the lock is lost',
   COMPACTED: 'history is kept for an hour or a million revisions unless settings say otherwise',
   DATA_LOCKED: 'another process uses this folder; every node needs its own --data',
   INCARNATION_FENCED:

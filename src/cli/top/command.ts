@@ -17,9 +17,9 @@ export function addTop(parent: Command, io: Io, ends: (code: ExitCode) => void):
   return addClientFlags(parent.command('top'))
     .summary('show the load of all nodes, live')
     .description(
-      'Show for each node every second: lag in entries, requests per second, their median and 99th percentile ' +
-        'latency, median log sync, event loop utilization and memory; below, the last leaders. On a ' +
-        'terminal it refreshes until q or Ctrl-C. Otherwise it prints a line for each node, or with JSON one for each interval.',
+      "Show each node's lag in entries, requests per second, median and 99th percentile latency, median log sync " +
+        'time, event loop utilization and memory, followed by recent leader changes. On a terminal, the screen ' +
+        'refreshes until q or Ctrl-C. Otherwise each refresh prints one line per node, or one object with -o json.',
     )
     .addOption(callFlag('--every <TIME>', 'refresh interval; default 1s', duration))
     .addOption(callFlag('--limit <N>', 'stop after this many refreshes', wholeNumber(1)))

@@ -10,9 +10,9 @@ export function addTransfer(parent: Command, io: Io): Command {
   return addClientFlags(parent.command('transfer'))
     .summary('make another node the leader, without a failed request')
     .description(
-      'Make another node the leader, for example before maintenance of a machine. Requests wait for the few milliseconds ' +
-        'that it takes; none fails. Refused without any change if the other node is behind, ' +
-        'recovering or not reachable, or if there is no other node.',
+      'Make another node the leader, for example before maintenance of a machine. Requests are delayed by a few ' +
+        'milliseconds but do not fail. The transfer is refused, and nothing changes, if the target is behind, ' +
+        'recovering or unreachable, or if there is no other node.',
     )
     .addOption(callFlag('--to <NODE>', 'the new leader; by default the node with the newest log'))
     .addHelpText(

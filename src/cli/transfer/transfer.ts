@@ -31,7 +31,7 @@ export async function transferLeadership(
     raw: leader,
     cells: [
       isNew
-        ? `${leader} is the leader now, after ${previous.id}; there was no leader for ${leaderlessMs} ms`
+        ? `${leader} is the leader now (was ${previous.id}); there was no leader for ${leaderlessMs} ms`
         : `${leader} is already the leader`,
     ],
   });

@@ -89,8 +89,8 @@ function revived(name: string, value: unknown): unknown {
 function bytesOf({ b64, ...more }: { readonly b64: unknown }): Uint8Array {
   const bytes = Buffer.from(typeof b64 === 'string' ? b64 : '', 'base64');
   if (bytes.toString('base64') === b64 && Object.keys(more).length === 0) return new Uint8Array(bytes);
-  const message = `${jsonText({ b64, ...more })} is not {"b64": "…"} with base64`;
-  const hint = 'base64 has groups of four characters, the last filled up with =';
+  const message = `${jsonText({ b64, ...more })} must be {"b64": "…"} with valid base64`;
+  const hint = 'base64 has groups of four characters, the last padded with =';
   throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 

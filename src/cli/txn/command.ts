@@ -10,9 +10,9 @@ export function addTxn(parent: Command, run: RunWithSession): Command {
     .command('txn')
     .summary('do several operations atomically, with conditions')
     .description(
-      'Run a transaction: JSON from FILE, or from standard input. If every condition in "when" holds, all of "do" is ' +
-        'done as one revision, else all of "otherwise". Without "otherwise", a condition that does not hold is ' +
-        'a conflict: exit code 4.',
+      'Run a transaction, read as JSON from FILE or standard input. If every condition in "when" holds, the steps ' +
+        'in "do" run as one revision; if not, the steps in "otherwise" do. Without "otherwise", a failed condition ' +
+        'is a conflict (exit code 4).',
     )
     .argument('[FILE]')
     .addHelpText('after', TXN_HELP)
@@ -37,9 +37,9 @@ export function addCompact(parent: Command, run: RunWithSession): Command {
     .command('compact')
     .summary('remove the history before a revision')
     .description(
-      'Remove the history before REVISION, which is then the oldest that can be read. The leader does this by itself when ' +
-        'history is older than --history-kept-ms or longer than --history-kept-revisions. Without REVISION, remove all ' +
-        'history, so that deleted keys no longer use disk space.',
+      'Remove the history before REVISION, which becomes the oldest readable revision. The leader compacts ' +
+        'automatically when history is older than --history-kept-ms or longer than --history-kept-revisions. ' +
+        'Without REVISION, remove all history, so that deleted keys no longer use disk space.',
     )
     .argument('[REVISION]', '', wholeNumber(1))
     .addHelpText('after', COMPACT_EXAMPLES)
@@ -56,8 +56,8 @@ export function addResolve(parent: Command, run: RunWithSession): Command {
     .command('resolve')
     .summary('find out whether a write took effect')
     .description(
-      'Find out whether a write that ended with exit code 6 took effect. If it has not by now, it never will: exit ' +
-        'code 4. Works for a minute after the write; then its session has ended.',
+      'Find out whether a write with an unknown outcome (exit code 6) took effect. Exit code 4 means that it did ' +
+        'not and never will. Run this within a minute of the write, before its session expires.',
     )
     .argument('<OPERATION>', 'SESSION/SEQUENCE from the error message', operationName)
     .addHelpText('after', RESOLVE_EXAMPLES)
@@ -81,12 +81,12 @@ Examples:
 const TXN_HELP = `
 Compares   {"key": K | "prefix": P | "start": K, "end": K,  "operator": "=" | "!=" | "<" | ">",  and one of
             "value": V, "version": N, "createRevision": N, "modRevision": N, "lease": "N"}
-            "=" unless said; a key that is not there has version 0
+            the default operator is "="; a key that does not exist has version 0
 Steps      {"put": K, "value": V}   {"delete": K or {"prefix": P}}   {"increment": K, "by": "N"}
             {"get": K}   {"getMany": [K]}   {"scan": {"prefix": P}}   {"count": {"prefix": P}}   {"txn": {…}}
-            with the options of the same commands, spelt as in the SDK: ifAbsent, ifRevision, limit, atRevision, …
-Fences     "fence": "$QUORATE_FENCE" beside put, delete and increment, as --fence of the same commands; or
-            {"lock": L, "token": N}
+            a step takes the options of its command, named as in the SDK: ifAbsent, ifRevision, limit, atRevision, …
+Fences     in a put, delete or increment step, "fence": "$QUORATE_FENCE" works like --fence; so does
+            "fence": {"lock": L, "token": N}
 Bytes      a string, or {"b64": "…"}; 64-bit numbers are strings of digits
 
 Examples:

@@ -10,11 +10,11 @@ export function addWatch(parent: Command, run: RunWithSession): Command {
     .command('watch')
     .summary('print changes as they happen')
     .description(
-      'Print the changes of a key or of all keys with a prefix, until Ctrl-C (exit code 130): on a terminal a line for each change, ' +
-        'otherwise a JSON object per line for each revision. It continues without a gap when nodes fail.',
+      'Print changes to a key, or to all keys with a prefix, until Ctrl-C (exit code 130). Prints one line per ' +
+        'change on a terminal, otherwise one line of JSON per revision. No change is missed when nodes fail.',
     )
-    .argument('[PREFIX]', 'of the keys; default: all keys', utf8('prefix'))
-    .addOption(callFlag('--key <KEY>', 'one key', utf8('key')))
+    .argument('[PREFIX]', 'watch the keys with this prefix; default: all keys', utf8('prefix'))
+    .addOption(callFlag('--key <KEY>', 'watch only this key', utf8('key')))
     .addOption(callFlag('--from <N>', 'from this revision on; default: from now on', wholeNumber(1)))
     .addOption(callFlag('--snapshot', 'first print the existing keys, then their changes'))
     .addOption(callFlag('--filter <WHICH>', 'only puts or only deletes', oneOf('puts', 'deletes')))

@@ -104,7 +104,7 @@ export function checkFields(what: string, given: object, fields: readonly string
     throw invalid(`${what} is an object, not ${shown(given)}`);
   }
   for (const field of Object.keys(given)) {
-    if (!fields.includes(field)) throw invalid(`${what} has no "${field}"; it has ${fields.join(', ')}`);
+    if (!fields.includes(field)) throw invalid(`${what} has no "${field}"; allowed: ${fields.join(', ')}`);
   }
 }
 
@@ -160,11 +160,11 @@ export function connectOptions(options: ConnectOptions): CheckedConnectOptions {
   checkNames('connect', options);
   const clientName = options.clientName ?? CLIENT_NAME;
   if (typeof clientName !== 'string' || clientName.length > NAME_LENGTH_MAX) {
-    throw invalid(`clientName is a string of at most ${NAME_LENGTH_MAX} characters`);
+    throw invalid(`clientName must be a string of at most ${NAME_LENGTH_MAX} characters`);
   }
   const clusterId = options.clusterId ?? null;
   if (clusterId !== null && (typeof clusterId !== 'string' || clusterId.length > NAME_LENGTH_MAX)) {
-    throw invalid(`clusterId is a string of at most ${NAME_LENGTH_MAX} characters`);
+    throw invalid(`clusterId must be a string of at most ${NAME_LENGTH_MAX} characters`);
   }
   return {
     ...callLimits(options, DEFAULT_TIMEOUT_MS),
@@ -191,7 +191,7 @@ function tlsOf(tls: string | TlsOptions | undefined): string | TlsOptions | null
 function tokenOf(token: string | undefined): string | null {
   if (token === undefined) return null;
   if (typeof token === 'string' && TOKEN.test(token)) return token;
-  throw invalid('accessToken has only letters, digits, dashes and underscores');
+  throw invalid('accessToken must be letters, digits, dashes and underscores');
 }
 
 export interface ReadTerms {
@@ -290,7 +290,7 @@ export function flag(name: string, value: boolean | undefined, unsaid: boolean):
 
 export function wholeNumber(name: string, value: number | undefined, min: number): number {
   if (value !== undefined && Number.isSafeInteger(value) && value >= min) return value;
-  throw invalid(`${name} is a whole number from ${min} on, not ${shown(value)}`);
+  throw invalid(`${name} must be an integer >= ${min}, not ${shown(value)}`);
 }
 
 export function int64(name: string, value: bigint | undefined): bigint {

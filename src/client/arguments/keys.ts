@@ -31,7 +31,7 @@ const NO_PREFIX: Uint8Array = new Uint8Array(0);
  */
 export function keyBytes(key: Key, bytesMax: number | undefined, prefix = NO_PREFIX): Uint8Array {
   const bytes = boundBytes(key, bytesMax, prefix);
-  if (bytes.length === 0) throw new QuorateError('INVALID_ARGUMENT', 'a key has at least one byte');
+  if (bytes.length === 0) throw new QuorateError('INVALID_ARGUMENT', 'a key cannot be empty');
   return bytes;
 }
 
@@ -76,10 +76,7 @@ function bytesOfText(text: string): Uint8Array {
     else if (code >= ESCAPES + 0x80 && code <= ESCAPES + 0xff) bytes.push(code - ESCAPES);
     else {
       const shown = `U+${code.toString(16).toUpperCase()}`;
-      throw new QuorateError(
-        'INVALID_ARGUMENT',
-        `a key holds the lone surrogate ${shown}, which has no bytes`,
-      );
+      throw new QuorateError('INVALID_ARGUMENT', `the key cannot be encoded: lone surrogate ${shown}`);
     }
   }
   return Uint8Array.from(bytes);

@@ -28,7 +28,7 @@ export function toKeyRange(range: Range, keyBytesMax: number | undefined, prefix
     if ('start' in range || 'end' in range) throw invalid(`${FORMS}, not both`);
     return prefixRange(boundBytes(range.prefix, keyBytesMax, prefix));
   }
-  if (!('start' in range)) throw invalid(`${FORMS}, and one without either is none`);
+  if (!('start' in range)) throw invalid(`${FORMS}; prefix or start is missing`);
   const start = boundBytes(range.start, keyBytesMax, prefix);
   return { start, end: endOf(range.end ?? '', keyBytesMax, prefix) };
 }

@@ -119,7 +119,9 @@ export async function attempted<T>(
   attempt: (attempt: Attempt) => Promise<T>,
 ): Promise<T> {
   checkNames('hold', options);
-  if (typeof (options.who ?? '') !== 'string') throw new QuorateError('INVALID_ARGUMENT', 'who is a string');
+  if (typeof (options.who ?? '') !== 'string') {
+    throw new QuorateError('INVALID_ARGUMENT', '"who" must be a string');
+  }
   const patience = new WaitDeadline(calls, line, options);
   for (;;) {
     const lease = await leases.keep({ ttlMs: options.ttlMs ?? TTL_MS, ...patience.limits() });

@@ -244,7 +244,7 @@ export class Keyspace<In, Out> {
     options: TransactOptions = NO_OPTIONS,
   ): Promise<Result> {
     checkNames('transact', options);
-    if (typeof body !== 'function') throw new QuorateError('INVALID_ARGUMENT', 'a transaction is a function');
+    if (typeof body !== 'function') throw new QuorateError('INVALID_ARGUMENT', 'transact needs a function');
     const attemptsMax = wholeNumber('attemptsMax', options.attemptsMax ?? ATTEMPTS_MAX, 1);
     const limits = this.#calls.deadline(options);
     // Validate `fence` before running the function, so that an invalid option fails at once.
@@ -276,7 +276,7 @@ export class Keyspace<In, Out> {
 
   #keys(keys: readonly Key[]): readonly Uint8Array[] {
     if (keys.length <= KEYS_IN_READ_MAX) return keys.map((key) => this.#view.key(key));
-    const message = `${keys.length} keys in one read; no node answers more than ${KEYS_IN_READ_MAX}`;
+    const message = `read too large: ${keys.length} keys, limit ${KEYS_IN_READ_MAX}`;
     throw new QuorateError('REQUEST_TOO_LARGE', message);
   }
 

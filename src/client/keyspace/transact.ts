@@ -55,7 +55,7 @@ export async function transact<In, Out, Result>(
     if (done !== null) return done.result;
     if (attempt < attemptsMax) await requests.pause(attempt * PAUSE_MS);
   }
-  const message = `other writes changed what it had read, ${attemptsMax} times`;
+  const message = `the transaction conflicted with other writes ${attemptsMax} times`;
   throw new QuorateError('CONFLICT', message);
 }
 

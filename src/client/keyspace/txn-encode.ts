@@ -63,13 +63,13 @@ export function toTxn<In>(txn: AnyTxn<In>, view: View<In, unknown>): TxnOperatio
 function toCompare<In>(compare: TxnCompare<In>, view: View<In, unknown>): Compare {
   checkFields('a compare', compare, ['key', ...RANGE_FIELDS, ...OPERANDS, 'operator']);
   const operator = compare.operator ?? '=';
-  if (!OPERATORS.has(operator)) throw invalid('operator is =, !=, < or >');
+  if (!OPERATORS.has(operator)) throw invalid('operator must be =, !=, < or >');
   return { target: targetOf(compare, view), operator, operand: operandOf(compare, view) };
 }
 
 function targetOf<In>(compare: TxnCompare<In>, view: View<In, unknown>): KeyRange {
   const named = ['key', 'prefix', 'start'].filter((field) => field in compare);
-  if (named.length !== 1) throw invalid('a compare is of one key, prefix or start');
+  if (named.length !== 1) throw invalid('a compare needs one of key, prefix, start');
   if ('key' in compare) return { start: view.key(compare.key), end: null };
   if ('prefix' in compare) return view.range({ prefix: compare.prefix });
   return view.range({ start: compare.start, end: compare.end });
@@ -77,7 +77,7 @@ function targetOf<In>(compare: TxnCompare<In>, view: View<In, unknown>): KeyRang
 
 function operandOf<In>(compare: TxnCompare<In>, view: View<In, unknown>): Operand {
   if (OPERANDS.filter((operand) => operand in compare).length !== 1) {
-    throw invalid(`a compare has one of ${OPERANDS.join(', ')}`);
+    throw invalid(`a compare needs one of ${OPERANDS.join(', ')}`);
   }
   // Copy the value: a read-only transaction is encoded again for each attempt, and the caller may change the bytes.
   if ('value' in compare) return { type: 'value', value: new Uint8Array(view.value(compare.value)) };
@@ -146,12 +146,12 @@ function presentRead(
 }
 
 function checkVerb(step: TxnStep<unknown>): void {
-  if (typeof step !== 'object' || step === null) throw invalid('a step is an object');
+  if (typeof step !== 'object' || step === null) throw invalid('a step must be an object');
   const [verb, ...more] = Object.keys(STEPS).filter((each) => each in step);
   if (verb === undefined || more.length > 0) {
-    throw invalid(`a step has one of ${Object.keys(STEPS).join(', ')}`);
+    throw invalid(`a step needs one of ${Object.keys(STEPS).join(', ')}`);
   }
-  checkFields(`a step that does ${verb}`, step, [verb, ...(STEPS[verb] ?? [])]);
+  checkFields(`the ${verb} step`, step, [verb, ...(STEPS[verb] ?? [])]);
 }
 
 function invalid(message: string): QuorateError {

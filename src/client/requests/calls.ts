@@ -123,7 +123,7 @@ export class Calls {
     return () => {
       const leftMs = deadline - this.driver.now();
       if (leftMs > 0) return { timeoutMs: leftMs, signal };
-      const message = `${timeoutMs} ms passed before the next request was due`;
+      const message = `the call did not finish within ${timeoutMs} ms`;
       throw new QuorateError('TIMEOUT', message, { outcome: 'not-applied' });
     };
   }

@@ -88,7 +88,7 @@ export function readAnswer(answer: Answer): ReadAnswer {
 
 /** Returns the error for an answer whose type does not match the request. `type` names the request. */
 export function foreign(type: string): QuorateError {
-  return new QuorateError('FRAME_INVALID', `the answer to ${type} is the answer to something else`);
+  return new QuorateError('FRAME_INVALID', `unexpected answer to ${type}`);
 }
 
 export function factsOf({ revision, term, level, ageMs }: ReadAnswer): ReadFacts {

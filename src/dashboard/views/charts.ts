@@ -28,7 +28,7 @@ const RATES: Look = {
 };
 const LATENCIES: Look = {
   title: 'Time to answer',
-  lines: ['half within', '99 of 100 within'],
+  lines: ['p50', 'p99'],
   text: milliseconds,
   // `distr: 3` is a logarithmic scale. uPlot declares an enum for it, but does not export it at run time.
   // oxlint-disable-next-line typescript/no-unsafe-enum-assignment

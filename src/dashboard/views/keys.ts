@@ -94,7 +94,8 @@ export function valueView(json: unknown, node: string, escaped: string): readonl
   const shown = text.slice(0, VALUE_CHARACTERS_SHOWN);
   // Compute the value's size in bytes. For a binary value, `text` has two hex digits per byte, separated by spaces.
   const size = isText ? new TextEncoder().encode(text).length : (text.length + 1) / 3;
-  const cut = shown.length < text.length ? `, of which the beginning (${bytes(size)} in all)` : '';
-  const facts = `As ${node} has it: revision ${count(modRevision)}, version ${count(version)}${isText ? '' : ', bytes'}${cut}`;
+  const cut = shown.length < text.length ? `, truncated (${bytes(size)} in total)` : '';
+  const kind = isText ? '' : ', binary';
+  const facts = `Read from ${node}: revision ${count(modRevision)}, version ${count(version)}${kind}${cut}`;
   return [el('h3', {}, name), el('pre', { tabindex: '0' }, shown), el('p', {}, facts)];
 }

@@ -62,7 +62,7 @@ function stateOf(
   if (role !== 'voter' && id !== leader) return { kind: 'plain', name: capitalised(role) };
   if (condition === 'down') return { kind: 'bad', name: 'Down' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };
-  if (condition === 'hidden') return { kind: 'plain', name: 'Runs' };
+  if (condition === 'hidden') return { kind: 'plain', name: 'Running' };
   if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Asking' };
   return { kind: isWell(report) ? 'plain' : 'warn', name: nameOf(report) };
 }

@@ -155,7 +155,7 @@ export class Access {
   refusalOfPeer(request: AnyRequest): HttpRefusal | null {
     if (this.peerOf(request) !== '') return null;
     const shown = this.#certificateOf(request);
-    const what = shown.kind === 'valid' ? 'that of a client was shown' : whatWasShown(shown);
+    const what = shown.kind === 'valid' ? 'a client certificate was sent' : whatWasShown(shown);
     return this.#refuse(request, `a peer needs the certificate of its node; ${what}`);
   }
 
@@ -187,7 +187,7 @@ export class Access {
   readonly logIn = (name: string, token: string, address: string): boolean => {
     if (this.#tokenFile.value.holderOf(token) === name) return true;
     // Do not log the user name: the user may have typed the secret token into the name field.
-    this.#recordRefusal('token', address, 'a client of etcd sent a wrong user or password');
+    this.#recordRefusal('token', address, 'an etcd client sent a wrong user or password');
     return false;
   };
 

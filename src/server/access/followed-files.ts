@@ -78,7 +78,7 @@ export class FollowedFile<Content, Value> {
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       const { what } = this.#form;
-      if (reason !== this.#fault) this.#log.warn({ reason }, `${what} stay as they were: ${reason}`);
+      if (reason !== this.#fault) this.#log.warn({ reason }, `${what} were not reloaded: ${reason}`);
       this.#fault = reason;
       return 'same';
     }

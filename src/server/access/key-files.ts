@@ -93,7 +93,7 @@ function isKeyOf(certificate: X509Certificate, key: string, file: string): boole
   try {
     return certificate.checkPrivateKey(createPrivateKey(key));
   } catch (cause) {
-    throw invalid(file, 'has no private key in PEM, or one with a password', cause);
+    throw invalid(file, 'has no PEM private key, or the key is password-protected', cause);
   }
 }
 

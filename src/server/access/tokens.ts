@@ -43,7 +43,7 @@ export class Tokens {
         const [, name, hash] = LINE.exec(line) ?? [];
         if (name !== undefined && hash !== undefined) return [{ name, hash: Buffer.from(hash, 'hex') }];
         const hint = 'quorate access-token adds a line with a new token';
-        throw new QuorateError('CONFIG_INVALID', `${file}:${at} is not a name and the hash of a token`, {
+        throw new QuorateError('CONFIG_INVALID', `${file}:${at} is not a name followed by a token hash`, {
           details: { hint },
         });
       }),

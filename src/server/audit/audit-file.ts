@@ -116,7 +116,7 @@ export class AuditFile {
     await using file = await open(this.#path, 'a', OWNER_ONLY);
     const found = await file.stat();
     // Refuse devices such as /dev/null: the chmod below would change their permissions for all programs.
-    if (!found.isFile()) throw new Error(`${this.#path} is no regular file`);
+    if (!found.isFile()) throw new Error(`${this.#path} is not a regular file`);
     const { mode, size } = found;
     if ((mode & OTHERS) !== 0) await file.chmod(OWNER_ONLY);
     if (size === 0) this.#isCut = false;
@@ -161,7 +161,7 @@ export class AuditFile {
   /** Called after a successful write. If records were dropped, logs their number and also adds it to the audit file. */
   #recovered(): void {
     if (this.#fault !== null)
-      this.#options.log.info({ file: this.#path }, 'the audit trail is written again');
+      this.#options.log.info({ file: this.#path }, 'writing to the audit trail has resumed');
     this.#fault = null;
     if (this.#untold === 0) return;
     this.#options.log.error({ file: this.#path, dropped: this.#untold }, 'the audit trail lacks records');

@@ -174,7 +174,7 @@ function checkKeys(keys: readonly Bytes[], limits: NodeLimits): Refusal | null {
 }
 
 function checkKey({ length }: Bytes, { keyBytesMax }: NodeLimits): Refusal | null {
-  if (length === 0) return invalid('a key has at least one byte');
+  if (length === 0) return invalid('a key cannot be empty');
   if (length <= keyBytesMax) return null;
   return { code: 'KEY_TOO_LARGE', message: `a key of ${length} bytes; the most is ${keyBytesMax}` };
 }

@@ -38,17 +38,17 @@ export async function openBackup(path: string): Promise<BackupFile> {
     throw new QuorateError('INVALID_ARGUMENT', `${path} cannot be read: ${why}`, { cause });
   };
   // Only regular files are accepted: opening a pipe would block until it has a writer, and a pipe cannot seek.
-  if (!(await stat(path).catch(unreadable)).isFile()) unreadable('it is no regular file');
+  if (!(await stat(path).catch(unreadable)).isFile()) unreadable('it is not a regular file');
   const file = await open(path, 'r').catch(unreadable);
   try {
     const head = await readPart(file, 0, HEADER_BYTES);
     if (!head.subarray(0, MAGIC.length).equals(MAGIC)) {
-      throw damaged(path, 'is no snapshot that quorate snapshot save made, or its first bytes are damaged');
+      throw damaged(path, 'is not a snapshot made by quorate snapshot save, or its header is damaged');
     }
     const length = head.length === HEADER_BYTES ? head.readUInt32BE(MAGIC.length) : 0;
     const record = await readPart(file, HEADER_BYTES, Math.min(length, MANIFEST_BYTES_MAX));
     const manifest = record.length === length ? decodeManifest(record, SNAPSHOT_CHUNK_BYTES) : null;
-    if (manifest === null) throw damaged(path, `is damaged: its manifest, at byte ${HEADER_BYTES}`);
+    if (manifest === null) throw damaged(path, `is damaged: invalid manifest at byte ${HEADER_BYTES}`);
     assertLevel(manifest.membership, LEVELS, path);
     return new BackupFile(path, file, manifest, Buffer.concat([head, record]));
   } catch (error) {
@@ -106,11 +106,11 @@ export class BackupFile implements AsyncDisposable {
     const padding = rest.length === HASH_BYTES ? 0 : paddingAfter(this.#end);
     const end = padding + HASH_BYTES;
     if (rest.length > end) {
-      yield { chunk: null, offset: this.#end + end, what: 'something follows its end' };
+      yield { chunk: null, offset: this.#end + end, what: 'extra data at the end' };
     }
     hash.update(rest.subarray(0, padding));
     if (!rest.subarray(padding, end).equals(hash.digest())) {
-      yield { chunk: null, offset: this.#end, what: 'the checksum of the whole does not fit' };
+      yield { chunk: null, offset: this.#end, what: 'the file checksum does not match' };
     }
   }
 
@@ -137,7 +137,7 @@ function listed(flaws: readonly string[]): string {
 }
 
 function damaged(path: string, what: string): QuorateError {
-  const hint = 'Nothing can be restored from it; take another snapshot file.';
+  const hint = 'Nothing can be restored from it; use another snapshot file.';
   return new QuorateError('CORRUPT', `${path} ${what}`, { details: { hint } });
 }
 

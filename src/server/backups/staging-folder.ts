@@ -41,8 +41,8 @@ export class NewPlace implements AsyncDisposable {
     for (const name of names) {
       const place = path.join(output, name);
       if (await isFree(place)) continue;
-      const hint = 'Nothing is overwritten: name another --output, or move away what is there.';
-      throw new QuorateError('DATA_DIR_UNUSABLE', `${place} is there already`, { details: { hint } });
+      const hint = 'Nothing was overwritten. Choose another --output, or move the existing files.';
+      throw new QuorateError('DATA_DIR_UNUSABLE', `${place} already exists`, { details: { hint } });
     }
   }
 

@@ -67,7 +67,7 @@ function invited(name: string, { status, roster }: Situation): Membership | null
   const names = namesIn(membership);
   if (names.has(name)) return null;
   const valid = nameKind.parse(name);
-  if (!valid.ok) throw new QuorateError('INVALID_ARGUMENT', `"${name}" is no name for a node: ${valid.rule}`);
+  if (!valid.ok) throw new QuorateError('INVALID_ARGUMENT', `"${name}" is an invalid node id: ${valid.rule}`);
   if (names.size >= MEMBERS_MAX)
     throw new QuorateError('INVALID_ARGUMENT', `a cluster has at most ${MEMBERS_MAX} members`);
   return { ...membership, roster, invited: [...(membership.invited ?? []), name].toSorted() };
@@ -84,7 +84,7 @@ function removed(name: string, { status, roster, isUp }: Situation): Membership 
   const learners = membership.learners.filter((id) => nameOf(id) !== name);
   if (voters.length < membership.voters.length && 2 * voters.filter(isUp).length <= voters.length) {
     const left =
-      voters.length === 0 ? 'no voter would be left' : `of ${voters.map(nameOf).join(', ')} too few are up`;
+      voters.length === 0 ? 'no voter would be left' : `too few of ${voters.map(nameOf).join(', ')} are up`;
     throw new QuorateError('NO_QUORUM', `without ${name} there would be no majority: ${left}`);
   }
   return { ...membership, voters, learners, roster, ...withoutInvitation(membership, name) };

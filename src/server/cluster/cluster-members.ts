@@ -278,7 +278,7 @@ export class ClusterMembers {
     if (core !== null && present.some((each) => core.loop.view.linkTo(each) !== null))
       return refuse(
         'INCARNATION_FENCED',
-        `${name} is already running, with the data directory that is the member`,
+        `${name} is already running as the member, using another data directory`,
       );
     if (memberSince !== null && committed.index > memberSince)
       return refuse('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);

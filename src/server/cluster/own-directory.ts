@@ -45,8 +45,9 @@ function unknownAddress({ peers }: NodeSettings, { genesis, membership }: Identi
   const given = peers.map(({ id }) => id);
   const missing = genesis.voters.filter(({ id }) => !given.includes(id)).map(({ id }) => id);
   if (missing.length === 0) return null;
-  const message = `the peers given are ${given.join(', ')}, and ${missing.join(', ')} of this cluster is not among them`;
+  const message = `peers lists ${given.join(', ')}, but the cluster also has ${missing.join(', ')}`;
   const hint =
-    'this list cannot change the members: add the addresses of the missing ones; quorate member --help explains how to change members';
+    'editing peers does not change the members: add the missing addresses; ' +
+    'quorate member --help explains how to change members';
   return new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }

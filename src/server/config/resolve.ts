@@ -158,7 +158,8 @@ function checkTogether(settings: NodeSettings): void {
   // become candidates at the same time again and again.
   if (maxMs < minMs + heartbeatMs) {
     throw invalid(
-      `electionTimeoutMaxMs is ${maxMs} with electionTimeoutMinMs ${minMs}; allowed: a heartbeat above it (${minMs + heartbeatMs}) or more`,
+      `electionTimeoutMaxMs is ${maxMs} with electionTimeoutMinMs ${minMs}; ` +
+        `allowed: that plus a heartbeat (${minMs + heartbeatMs}) or more`,
     );
   }
   const least = limits.keyBytesMax + limits.valueBytesMax + REQUEST_OVERHEAD_BYTES;

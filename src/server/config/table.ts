@@ -63,7 +63,7 @@ export const CLIENT: Setting<HostPort> = {
   key: 'client',
   kind: kinds.address,
   group: 'listening',
-  about: 'Address for clients and HTTP. Without TLS only a loopback address.',
+  about: 'Address to listen on for clients and HTTP. Without TLS it must be a loopback address.',
   fallback: { type: 'value', value: { host: '127.0.0.1', port: DEFAULT_CLIENT_PORT } },
 };
 
@@ -72,7 +72,7 @@ export const PEER: Setting<HostPort> = {
   kind: kinds.address,
   group: 'listening',
   about:
-    'Address for the other nodes. Set it if this machine does not have the address in peers, as behind NAT.',
+    'Address to listen on for other nodes. Set it if this node’s address in peers is not local, as behind NAT.',
   fallback: { type: 'derived', from: 'this node’s address in peers' },
 };
 
@@ -89,7 +89,7 @@ export const INSECURE: Setting<boolean> = {
   kind: kinds.toggle,
   group: 'listening',
   about:
-    'Allow other addresses than loopback without TLS. Nothing is encrypted or authenticated: ' +
+    'Allow non-loopback addresses without TLS. Nothing is encrypted or authenticated: ' +
     'any program that reaches the ports can read and write everything.',
   fallback: { type: 'value', value: false },
 };
@@ -108,7 +108,7 @@ export const ALLOWED_HOSTS: Setting<readonly string[]> = {
   kind: kinds.listOf(kinds.hostName, 'HOST,…'),
   group: 'listening',
   about:
-    'Host names that requests may use for this node, besides IP addresses and localhost (against DNS rebinding).',
+    'Host names that requests may use for this node, besides IP addresses and localhost. Prevents DNS rebinding.',
   fallback: { type: 'value', value: [] },
 };
 
@@ -117,8 +117,8 @@ export const TRUSTED_PROXIES: Setting<readonly string[]> = {
   kind: kinds.listOf(kinds.network, 'ADDRESS,…'),
   group: 'listening',
   about:
-    'Proxies in front of the client port, as addresses or networks (10.0.0.0/8). Limits then apply to the address that ' +
-    'they report in X-Forwarded-For instead of their own.',
+    'Proxies in front of the client port, as addresses or networks (10.0.0.0/8). Limits then apply to ' +
+    'the client address in X-Forwarded-For instead of the proxy’s address.',
   fallback: { type: 'value', value: [] },
 };
 
@@ -127,7 +127,7 @@ export const HEARTBEAT_MS: Setting<number> = {
   kind: kinds.integer('ms', 10, 5_000),
   group: 'timing',
   about:
-    'Interval in which a leader sends at least one message to each follower. Set it well above the round trip time.',
+    'Maximum interval between a leader’s messages to each follower. Set it well above the round-trip time.',
   fallback: { type: 'value', value: 50 },
 };
 
@@ -171,7 +171,7 @@ export const REQUEST_BYTES_MAX = limit(
 export const PAGE_RECORDS_MAX = limit(
   'pageRecordsMax',
   kinds.integer('count', 1, KEYS_IN_READ_MAX),
-  'Limit of records in one page of a scan. While a page is read, other requests wait.',
+  'Maximum number of records in one page of a scan. While a page is read, other requests wait.',
 );
 
 export const PAGE_BYTES_MAX = limit(
@@ -183,19 +183,19 @@ export const PAGE_BYTES_MAX = limit(
 export const CONNECTIONS_MAX = limit(
   'connectionsMax',
   kinds.integer('count', 1, 100_000),
-  'Limit of client connections to this node. The limit of open files must be higher.',
+  'Maximum number of client connections to this node. The open file limit must be higher.',
 );
 
 export const IN_FLIGHT_PER_CONNECTION_MAX = limit(
   'inFlightPerConnectionMax',
   kinds.integer('count', 1, 65_536),
-  'Limit of open requests on one connection, so that one client cannot use the whole node.',
+  'Maximum number of requests in progress on one connection, so that one client cannot use the whole node.',
 );
 
 export const WATCHES_PER_CONNECTION_MAX = limit(
   'watchesPerConnectionMax',
   kinds.integer('count', 1, 65_536),
-  'Limit of watches on one connection. A program that needs more can watch wider ranges.',
+  'Maximum number of watches on one connection. A program that needs more can watch wider ranges.',
 );
 
 export const CALLER_WEIGHTS: Setting<CallerWeights> = {
@@ -203,8 +203,9 @@ export const CALLER_WEIGHTS: Setting<CallerWeights> = {
   kind: callerWeights,
   group: 'limits',
   about:
-    'Weights of callers that stand for many clients, such as a fleet with one access token: token:fleet=10 gets the share ' +
-    'of ten callers. Others have weight 1. For sessions, leases and fences the value of the leader applies.',
+    'Weights of callers that represent many clients, such as a fleet with one access token. With token:fleet=10, ' +
+    'that caller gets ten shares of the limits; others get one. For sessions, leases and fences, the leader’s ' +
+    'setting applies.',
   fallback: { type: 'value', value: new Map() },
 };
 
@@ -213,8 +214,8 @@ export const DISK_RESERVE_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', 0, 1_024 * GIB),
   group: 'limits',
   about:
-    'Free disk space to keep. If too many nodes have less, writes that grow the store are refused; ' +
-    'deletes, leases and LevelDB need the rest. 0: the disk is not checked.',
+    'Disk space to keep free for deletes, leases and LevelDB. Unless a majority of the nodes has this much free, ' +
+    'writes that grow the store are refused. 0 disables the check.',
   fallback: { type: 'value', value: 256 * MIB },
 };
 
@@ -223,8 +224,8 @@ export const HISTORY_KEPT_MS: Setting<number> = {
   kind: kinds.integer('ms', 10_000, 30 * DAY_MS),
   group: 'history',
   about:
-    'How long earlier revisions can be read, for example to examine an incident; at most half a minute while disks are ' +
-    'full. The value of the leader applies.',
+    'How long earlier revisions remain readable, for example to examine an incident. Limited to 30 seconds while ' +
+    'disks are full. The leader’s setting applies.',
   fallback: { type: 'value', value: DEFAULT_HISTORY.keptMs },
 };
 
@@ -233,7 +234,8 @@ export const HISTORY_KEPT_REVISIONS: Setting<number> = {
   kind: kinds.integer('count', 1, 1_000_000_000),
   group: 'history',
   about:
-    'How many revisions can be read, if that is less. Each keeps its value. The value of the leader applies.',
+    'Maximum number of revisions that remain readable, even within historyKeptMs. The values of each are stored. ' +
+    'The leader’s setting applies.',
   fallback: { type: 'value', value: DEFAULT_HISTORY.keptRevisions },
 };
 
@@ -242,8 +244,8 @@ export const SNAPSHOT_LOG_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', 64 * 1_024, 64 * 1_024 * MIB),
   group: 'history',
   about:
-    'Minimum size of the log between two snapshots. More makes a restart slower, less makes the disk busier. ' +
-    'The log since the second last snapshot is kept for followers that are behind.',
+    'Log growth after which a snapshot is taken (more if the last snapshot is large). Higher values slow restarts; ' +
+    'lower values write more to disk. The log since the second-newest snapshot is kept for lagging followers.',
   fallback: { type: 'value', value: 64 * MIB },
 };
 

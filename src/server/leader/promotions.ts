@@ -56,7 +56,7 @@ export class Promotions {
       { about: 'members' },
       isPromotion
         ? 'a learner has caught up: it becomes a voter'
-        : 'a learner is removed: the voter of its name is back',
+        : 'removing a learner: the voter with the same name is back',
     );
     this.#raft.step({ type: 'reconfigure', membership: next }, now);
   }

@@ -81,7 +81,7 @@ export class CoreLifecycle {
       save: (remembered) => directory.saveRemembered(remembered),
       send: (peer, message) => this.#send(peer, message),
       isOlderCopy: (by, writes) =>
-        this.#hasForgotten(`${nameOf(by)} knows of ${writes} writes to it, which is more than it has`),
+        this.#hasForgotten(`${nameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
       failed: (error) => effects.failed(error),
     });
     this.#guard = new StateGuard({

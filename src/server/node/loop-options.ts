@@ -53,7 +53,7 @@ function auditedWrites({ auditWrites = [] }: NodeSettings): KeyRanges | null {
     auditWrites.map((text) => {
       const keys = parseKeys(text);
       if (keys !== null) return keys;
-      throw new QuorateError('CONFIG_INVALID', `auditWrites has "${text}", which is no key and no prefix`);
+      throw new QuorateError('CONFIG_INVALID', `auditWrites has "${text}", which is not a key or a prefix`);
     }),
   );
 }

@@ -139,7 +139,7 @@ export class SnapshotFetcher {
     const begun = store.unfinished.filter((id) => id !== this.#bad);
     explain?.(
       { about: 'snapshots', peer: leader },
-      'asks the peer for a snapshot: its log no longer has the entries that this node lacks',
+      'requesting a snapshot: the peer has compacted the log entries that this node needs',
     );
     send(leader, { type: 'snapshotWanted', begun, least });
   }
@@ -191,7 +191,7 @@ export class SnapshotFetcher {
         { about: 'snapshots', peer },
         manifest === null
           ? 'the peer has no snapshot that it trusts'
-          : `snapshot ${manifest.id} refused: ${isWrong ? 'it is of another cluster' : 'it is too old'}`,
+          : `snapshot ${manifest.id} refused: ${isWrong ? 'it belongs to another cluster' : 'it is too old'}`,
       );
       return;
     }

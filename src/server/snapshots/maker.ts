@@ -185,7 +185,7 @@ export class SnapshotMaker {
     if (isShort() && !this.#isLogLong) return 'it may free space on the disk';
     const { bytes, replayMs } = this.#log;
     const [moreBytes, moreMs] = [bytes - this.#logBefore.bytes, replayMs - this.#logBefore.replayMs];
-    return `${moreBytes} bytes were applied since the last one, which a restart repeats in ${Math.round(moreMs)} ms`;
+    return `${moreBytes} bytes were applied since the last one; replaying them takes ${Math.round(moreMs)} ms`;
   }
 
   /**

@@ -80,7 +80,7 @@ export class Retention {
 
   /** Removes a damaged part of the log: verifies the newest snapshot, and then deletes everything before it. */
   replaceLog(): void {
-    this.#keepNewest('the log before it is damaged');
+    this.#keepNewest('the log before the newest snapshot is damaged');
   }
 
   #keepNewest(why: string): void {

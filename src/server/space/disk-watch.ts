@@ -93,7 +93,7 @@ export class DiskWatch {
     if (freeBytes === null) return true;
     if (freeBytes < startBytes(diskReserveBytes)) {
       this.#onRoom = onRoom;
-      this.#log.warn({ freeBytes }, `waits for ${this.#startsWith}`);
+      this.#log.warn({ freeBytes }, `waiting for ${this.#startsWith}`);
     }
     this.#looked(freeBytes);
     return this.#onRoom === null;
@@ -134,7 +134,7 @@ export class DiskWatch {
 
   #tellLog(freeBytes: number): void {
     const facts = { freeBytes, diskReserveBytes: this.#settings.diskReserveBytes };
-    if (this.#isShort) this.#log.warn(facts, 'less disk space is free than diskReserveBytes');
+    if (this.#isShort) this.#log.warn(facts, 'free disk space is below diskReserveBytes');
     else this.#log.info(facts, 'enough disk space is free again');
   }
 

@@ -54,7 +54,7 @@ export const METRICS: readonly Row[] = [
   },
   gauge('quorate_is_leader', '1 on the leader.', ({ role }) => flag(role === 'leader')),
   gauge('quorate_has_leader', '1 while the node knows a leader.', ({ leader }) => flag(leader !== null)),
-  gauge('quorate_term', 'The term of Raft.', ({ term }) => term),
+  gauge('quorate_term', 'The current Raft term.', ({ term }) => term),
   {
     name: 'quorate_leader_changes_total',
     type: 'counter',
@@ -103,13 +103,13 @@ export const METRICS: readonly Row[] = [
   {
     name: 'quorate_table_rows_max',
     type: 'gauge',
-    help: 'The limit of the table.',
+    help: 'Maximum number of rows in each table (sessions, leases, fences).',
     value: ({ status }) => tableSamples(status, ({ max }) => max),
   },
   {
     name: 'quorate_table_caller_rows_max',
     type: 'gauge',
-    help: 'Those of the caller that has most. A caller may have at most as many as are free.',
+    help: 'Most rows held by one caller, by table. A caller may hold at most as many rows as are still free.',
     value: ({ status }) => tableSamples(status, ({ largest }) => largest?.count ?? 0),
   },
   {
@@ -145,7 +145,7 @@ export const METRICS: readonly Row[] = [
   {
     name: 'quorate_spare_voters',
     type: 'gauge',
-    help: 'Reported by the leader: how many of the voters linked to it can fail before it has no majority.',
+    help: 'Connected voters that can fail without the leader losing its majority. Only the leader reports it.',
     value: ({ status }) => (status.role === 'leader' ? spareVoters(status) : []),
   },
   {
@@ -156,13 +156,13 @@ export const METRICS: readonly Row[] = [
   },
   gauge(
     'quorate_disk_reserve_bytes',
-    'The free space below which the node reports that its disk is short; 0: the disk is not watched.',
+    'Free space below which the node reports low disk space. 0: free space is not monitored.',
     ({ reserveBytes }) => reserveBytes,
   ),
   {
     name: 'quorate_certificate_valid_seconds',
     type: 'gauge',
-    help: 'Remaining validity of the certificates of this node and its CA, the shorter one.',
+    help: 'Time until the certificate of this node or of its CA expires, whichever is first.',
     value: ({ status: { certificateValidMs: ms } }) => (ms === null ? [] : ms / 1_000),
   },
   {
@@ -175,7 +175,7 @@ export const METRICS: readonly Row[] = [
   {
     name: 'quorate_audit_dropped_total',
     type: 'counter',
-    help: 'Records that the file of the audit trail lacks, because its disk was full or too slow.',
+    help: 'Audit records dropped because the disk of the audit file was full or too slow.',
     value: ({ auditDropped }) => auditDropped,
   },
   {
@@ -187,7 +187,7 @@ export const METRICS: readonly Row[] = [
   {
     name: 'quorate_heap_limit_bytes',
     type: 'gauge',
-    help: 'Limit of the heap. At three quarters of it on too many nodes, writes that grow the store are refused.',
+    help: 'Heap limit. When too many nodes reach 75% of it, writes that grow the store are refused.',
     value: ({ status: { heap } }) => (heap === null ? [] : heap.limitBytes),
   },
   gauge(
@@ -205,7 +205,7 @@ export const METRICS: readonly Row[] = [
   {
     name: 'quorate_value_reads_total',
     type: 'counter',
-    help: 'Reads of values by their place (memory, disk), if there is a limit for values in memory.',
+    help: 'Value reads by source (memory, disk). Counted only if memory for values is limited.',
     value: ({ status: { values } }) => [
       { value: values.memoryReads, labels: { from: 'memory' } },
       { value: values.coldReads, labels: { from: 'disk' } },
@@ -228,7 +228,7 @@ export const METRICS: readonly Row[] = [
   ),
   gauge(
     'quorate_contested_members',
-    'Members whose id two processes use.',
+    'Members whose id is in use by two processes.',
     ({ contested }) => contested.length,
   ),
   {
@@ -290,8 +290,8 @@ export const METRICS: readonly Row[] = [
     name: 'quorate_stage_seconds_total',
     type: 'counter',
     help:
-      'Work of the event loop by stage (step, persist, apply, send, snapshot); what is left of its busy time is ' +
-      'reading frames, and Node.',
+      'Event loop time by stage (step, persist, apply, send, snapshot). The rest of its busy time is ' +
+      'spent reading frames and in Node.js.',
     value: ({ meters: { stages } }) =>
       STAGES.map((stage) => ({ value: stages.spentMs(stage) / 1_000, labels: { stage } })),
   },

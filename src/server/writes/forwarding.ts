@@ -80,7 +80,7 @@ export class Forwarding {
       this.#owes(leader, bytes);
       this.#ports.explain?.(
         { about: 'writes', peer: leader },
-        `writes forwarded to the peer, which leads: ${group.length} (batch ${batch})`,
+        `writes forwarded to the leader: ${group.length} (batch ${batch})`,
       );
       this.#ports.toPeer(leader, { type: 'forward', batch, requests: group });
     }

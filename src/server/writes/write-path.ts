@@ -254,7 +254,7 @@ export class WritePath {
    */
   #again(requests: readonly WriteRequest[]): void {
     if (requests.length > 0) {
-      const text = `${requests.length} writes are routed again: entries of another leader took their places in the log`;
+      const text = `${requests.length} writes are retried: another leader overwrote their log entries`;
       this.#ports.explain?.({ about: 'writes' }, text);
     }
     const waiting = this.#waiting.takeAll();

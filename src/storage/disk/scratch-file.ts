@@ -162,7 +162,7 @@ export class ScratchFile implements ColdBlocks {
    * discard its log, which is not affected.
    */
   #altered(): QuorateError {
-    const message = `the scratch file ${this.#path} returned other bytes than were written to it`;
+    const message = `the scratch file ${this.#path} returned data that differs from what was written`;
     const hint = 'No durable data is lost. Start the node again, and check its disk and memory for faults.';
     return new QuorateError('IO_FAILED', message, { outcome: 'not-applied', details: { hint } });
   }

@@ -67,7 +67,7 @@ const RULES: readonly Rule[] = [
     // perhaps with a vote.
     holds: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),
     refusal: ({ watermark, record }) =>
-      recovering(`the log's database is at write ${record?.writes ?? 0} of at least ${watermark?.writes}`),
+      recovering(`the log has ${record?.writes ?? 0} writes, but at least ${watermark?.writes} were made`),
   },
   {
     holds: ({ scan }) => scan.stop.kind === 'damaged',
@@ -76,7 +76,7 @@ const RULES: readonly Rule[] = [
   {
     holds: ({ scan, vouched }) => scan.end.index < vouched || scan.stop.kind === 'gap',
     refusal: ({ scan, vouched }) =>
-      recovering(`the log ends at index ${scan.end.index} of at least ${vouched}${gapOf(scan)}`),
+      recovering(`log ends at index ${scan.end.index}, but must reach ${vouched}${gapOf(scan)}`),
   },
   {
     holds: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end) || !isOnChain(scan, record?.end),
@@ -90,7 +90,7 @@ const RULES: readonly Rule[] = [
   {
     holds: ({ scan, record }) => scan.end.term > (record?.hardState.term ?? 0),
     refusal: ({ scan, record }) =>
-      corrupt(`the log has entries of term ${scan.end.term}, above the term ${record?.hardState.term}`),
+      corrupt(`the log reaches term ${scan.end.term}, but the saved term is ${record?.hardState.term}`),
   },
 ];
 

@@ -39,9 +39,7 @@ export class ReceivedSnapshot implements IncomingSnapshot {
     const { id, chunks } = this.manifest;
     assert(this.#next < chunks.length, 'a chunk is missing');
     if (!isSoundChunk(this.manifest, this.#next, chunk, this.#options.chunkBytes)) {
-      done(
-        new QuorateError('CORRUPT', `chunk ${this.#next} of snapshot ${id} is not what its manifest says`),
-      );
+      done(new QuorateError('CORRUPT', `chunk ${this.#next} of snapshot ${id} does not match its manifest`));
       return;
     }
     this.#options.file.write(this.#next, chunk, (error) => {

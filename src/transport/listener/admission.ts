@@ -52,7 +52,7 @@ export function refuseUpgrade(headers: IncomingHttpHeaders, rules: AdmissionRule
 export function refuseTwoHosts(rawHeaders: readonly string[]): HttpRefusal | null {
   const hosts = rawHeaders.filter((name, at) => at % 2 === 0 && name.toLowerCase() === 'host');
   if (hosts.length < 2) return null;
-  return { status: 400, code: 'INVALID_ARGUMENT', message: 'a request has one Host header, not several' };
+  return { status: 400, code: 'INVALID_ARGUMENT', message: 'the request has more than one Host header' };
 }
 
 function refuseHost(header: string | undefined, rules: AdmissionRules): HttpRefusal | null {
@@ -60,11 +60,13 @@ function refuseHost(header: string | undefined, rules: AdmissionRules): HttpRefu
   if (header === undefined) return null;
   const host = hostOf(header);
   if (host !== null && (isIP(host) !== 0 || host === 'localhost' || allowsHost(rules, host))) return null;
-  const named = host === null || !/^[\w.-]{1,253}$/u.test(host) ? 'what the Host header names' : `"${host}"`;
+  const named = host === null || !/^[\w.-]{1,253}$/u.test(host) ? 'the name in the Host header' : `"${host}"`;
   return {
     status: 403,
     code: 'INVALID_ARGUMENT',
-    message: `${named} is neither an address nor an allowed host of this node; start it with that name in --allowed-hosts, or ask by address`,
+    message:
+      `${named} is neither an address nor an allowed host of this node; ` +
+      'start it with that name in --allowed-hosts, or connect by IP address',
   };
 }
 

@@ -27,14 +27,14 @@ export class ByteWriter {
   }
 
   length16(value: number): void {
-    if (value > UINT16_MAX) throw new QuorateError('TOO_MANY_OPERATIONS', `a list of ${value}`);
+    if (value > UINT16_MAX) throw new QuorateError('TOO_MANY_OPERATIONS', `list too large: ${value}`);
     this.byte(value >>> 8);
     this.byte(value);
   }
 
   uint53(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0) {
-      throw new QuorateError('INVALID_ARGUMENT', `${value} is no whole number from 0 to 2^53 - 1`);
+      throw new QuorateError('INVALID_ARGUMENT', `${value} is not an integer from 0 to 2^53 - 1`);
     }
     const at = this.#take(UINT53_BYTES);
     setUint53(this.#view(), at, value);
@@ -53,7 +53,7 @@ export class ByteWriter {
     const { length } = key;
     if (length > UINT16_MAX) {
       const details = { limit: UINT16_MAX, actual: length };
-      throw new QuorateError('KEY_TOO_LARGE', `a key of ${length} bytes`, { details });
+      throw new QuorateError('KEY_TOO_LARGE', `key too large: ${length} bytes`, { details });
     }
     this.length16(length);
     this.#append(key);

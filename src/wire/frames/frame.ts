@@ -66,7 +66,7 @@ export function beginFrame(
   if (count >= 0) return { reader, count };
   // The frame is not a list. Parse it anyway, so that invalid MessagePack is reported with a more precise error.
   reader.read();
-  throw new Malformed('a frame is an array of messages');
+  throw new Malformed('a frame must be a list of messages');
 }
 
 export function resultOf<T>(read: () => T): Result<T> {

@@ -47,7 +47,7 @@ export class WireReader {
   }
 
   end(): void {
-    if (this.#at < this.#bytes.length) throw new Flaw('bytes behind the end of the frame');
+    if (this.#at < this.#bytes.length) throw new Flaw('unexpected bytes after the frame');
   }
 
   get isAtList(): boolean {
@@ -117,7 +117,7 @@ export class WireReader {
     if (type < 0x80) return type;
     if (type >= 0xe0) return type - 256;
     if (type >= 0xa0 && type < 0xc0) return this.#text(type & 0x1f);
-    if (type < 0x90) throw new Flaw('a map has no place in a frame');
+    if (type < 0x90) throw new Flaw('unexpected map in a frame');
     if (type < 0xa0 || type === 0xdc || type === 0xdd) return this.#list();
     return this.#long(type);
   }
@@ -162,7 +162,7 @@ export class WireReader {
       case 0xdb:
         return this.#text(this.#uint32());
       default:
-        throw new Flaw(`type 0x${type.toString(16)} has no place in a frame`);
+        throw new Flaw(`unexpected type 0x${type.toString(16)} in a frame`);
     }
   }
 
@@ -180,7 +180,7 @@ export class WireReader {
     const value = this.#view.getFloat64(this.#take(8));
     // Accept only safe integers. Negative zero is refused too, because it would not survive being encoded again.
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return value;
-    throw new Flaw('a fraction has no place in a frame');
+    throw new Flaw('unexpected float in a frame');
   }
 
   #text(length: number): string {
@@ -188,7 +188,7 @@ export class WireReader {
     try {
       return readUtf8(this.#bytes, at, at + length);
     } catch {
-      throw new Flaw('a string is no UTF-8');
+      throw new Flaw('a string is not UTF-8');
     }
   }
 
@@ -214,7 +214,7 @@ export class WireReader {
   #take(count: number): number {
     const at = this.#at;
     this.#at = at + count;
-    if (this.#at > this.#bytes.length) throw new Flaw('the frame ends in the middle');
+    if (this.#at > this.#bytes.length) throw new Flaw('the frame is truncated');
     return at;
   }
 }

@@ -21,7 +21,7 @@ const TICKET_DIGITS = 16;
 /** Returns the key prefix of the wait queue of the named lock, election, semaphore, barrier or queue. */
 export function lineOf(kind: LineKind, name: string): Bytes {
   if (typeof name !== 'string' || name === '' || LONE_SURROGATE.test(name)) {
-    throw new QuorateError('INVALID_ARGUMENT', `the name of a ${kind} must be a string that is not empty`);
+    throw new QuorateError('INVALID_ARGUMENT', `the name of a ${kind} must be a non-empty string`);
   }
   const escaped = name.replaceAll('%', '%25').replaceAll('#', '%23');
   return encoder.encode(`~${kind}/${escaped}#`);

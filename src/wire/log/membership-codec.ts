@@ -26,7 +26,11 @@ export function encodeMembership({
 }: Membership): Uint8Array {
   const bytes: number[] = [];
   for (const ids of [voters, outgoing, learners]) writeTexts(bytes, ids.length, ids);
-  if (roster === undefined) return Uint8Array.from(bytes);
+  if (roster === undefined) {
+    if (invited.length > 0 || level !== undefined)
+      throw new Error('a membership without a roster cannot store invited names or a feature level');
+    return Uint8Array.from(bytes);
+  }
   const texts = roster.flatMap(({ id, address }) => [id, address]);
   writeTexts(bytes, roster.length, texts);
   writeTexts(bytes, invited.length, invited);

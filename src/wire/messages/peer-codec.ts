@@ -36,7 +36,7 @@ const memberId: Shape<MemberId> = {
   read: (from) => {
     const id = name.read(from);
     if (id !== '') return asMemberId(id);
-    throw new Malformed('an id has at least one character');
+    throw new Malformed('a member id cannot be empty');
   },
 };
 
@@ -108,7 +108,7 @@ const hexId: Shape<string> = {
   read: (from) => {
     const wire = from.read();
     if (typeof wire === 'string' && /^[0-9a-f]{32}$/.test(wire)) return wire;
-    throw new Malformed('an id is 32 hex digits');
+    throw new Malformed('an id must be 32 hex digits');
   },
 };
 
@@ -223,7 +223,7 @@ const membership: Shape<Membership> = {
   read: (from) => {
     const length = from.enter();
     if (length !== 3 && length !== 5 && length !== 6)
-      throw new Malformed('a membership has three lists, or five, or five and a level');
+      throw new Malformed('a membership must have 3 lists, 5 lists, or 5 lists and a feature level');
     const lists = { voters: ids.read(from), outgoing: ids.read(from), learners: ids.read(from) };
     const value =
       length === 3 ? lists : withNames({ ...lists, roster: roster.read(from) }, invited.read(from));
@@ -243,7 +243,7 @@ const snapshotId: Shape<string> = {
   read: (from) => {
     const wire = from.read();
     if (typeof wire === 'string' && SNAPSHOT_ID.test(wire)) return wire;
-    throw new Malformed('the name of a snapshot is its index and 8 hex digits');
+    throw new Malformed('a snapshot name must consist of its index and 8 hex digits');
   },
 };
 

@@ -19,17 +19,19 @@ export const READ_LEVELS = ['linearizable', 'bounded', 'local'] as const satisfi
 /** Validates a user's consistency level and staleness bound, and combines them into one value. @throws QuorateError */
 export function wantedLevel(level: unknown = 'linearizable', maxStalenessMs?: number): WantedLevel {
   const known = READ_LEVELS.find((each) => each === level);
-  if (known === undefined) throw invalid(`level is ${READ_LEVELS.join(', ')}, not ${String(level)}`);
+  if (known === undefined) {
+    throw invalid(`level must be one of ${READ_LEVELS.join(', ')}, not ${String(level)}`);
+  }
   if (known !== 'bounded') {
     if (maxStalenessMs === undefined) return known;
-    throw invalid(`maxStalenessMs goes with level bounded, not with ${known}`);
+    throw invalid(`maxStalenessMs needs level bounded, not ${known}`);
   }
   if (maxStalenessMs === undefined) throw invalid('level bounded needs maxStalenessMs');
   if (Number.isSafeInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= STALENESS_MS_MAX) {
     return { maxStalenessMs };
   }
   throw invalid(
-    `maxStalenessMs is a whole number from 1 to ${STALENESS_MS_MAX}, not ${String(maxStalenessMs)}`,
+    `maxStalenessMs must be an integer from 1 to ${STALENESS_MS_MAX}, not ${String(maxStalenessMs)}`,
   );
 }
 

@@ -98,7 +98,7 @@ export const errorDetails: Shape<ErrorDetails> = {
       if (from.enter() !== 2) throw new Malformed('an error detail is a pair');
       const place = count.read(from);
       const row = DETAILS[place];
-      if (row === undefined) throw new Malformed(`error detail ${place} is not known here`);
+      if (row === undefined) throw new Malformed(`unknown error detail ${place}`);
       if (place <= before) throw new Malformed('error details are not in order');
       pairs.push([row[0], row[1].read(from)]);
       before = place;
@@ -209,6 +209,7 @@ const failure = union<'code', Failure>('code', {
   TOO_MANY_SESSIONS: { tag: 18, fields: quota },
 });
 
+/** Part of both `stepResults` and `reply`, so a new tag must be unused in both. */
 const writeReplies = {
   put: { tag: 1, fields: { revision: count, previous: nullable(kvRecord) } },
   delete: { tag: 2, fields: { revision: count, deleted: count, previous: list(kvRecord) } },

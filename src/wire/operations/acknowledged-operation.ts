@@ -58,7 +58,7 @@ export function decodeAcknowledged(
     return withBack(null, readOperation(new ByteReader(bytes, from, end), limits));
   if (from + HEADER_BYTES > end) return refuse('INVALID_ARGUMENT', 'an acknowledgement is cut short');
   const back = 256 * (bytes[from + 1] ?? 0) + (bytes[from + 2] ?? 0);
-  if (back === 0) return refuse('INVALID_ARGUMENT', 'a request does not acknowledge its own reply');
+  if (back === 0) return refuse('INVALID_ARGUMENT', 'a request cannot acknowledge its own reply');
   return withBack(back, readOperation(new ByteReader(bytes, from + HEADER_BYTES, end), limits));
 }
 

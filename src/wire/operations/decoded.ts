@@ -29,7 +29,7 @@ export function checkKey(
   emptyAllowed: boolean,
   more = 0,
 ): Refused | null {
-  if (key.length === 0 && !emptyAllowed) return refuse('INVALID_ARGUMENT', 'a key has at least one byte');
+  if (key.length === 0 && !emptyAllowed) return refuse('INVALID_ARGUMENT', 'a key cannot be empty');
   const length = key.length + more;
   return length > limits.keyBytesMax ? tooLarge('KEY', length, limits.keyBytesMax) : null;
 }

@@ -80,7 +80,7 @@ export function decodeBareOperation(
     case 'sessionOpen': {
       const ttlMs = reader.uint53();
       const secret = reader.int64();
-      if (secret < 0n) return refuse('INVALID_ARGUMENT', 'the secret of a session has 63 bits');
+      if (secret < 0n) return refuse('INVALID_ARGUMENT', 'the session secret must fit in 63 bits');
       const open = secret === 0n ? { type, ttlMs } : { type, ttlMs, secret };
       return checkTtl(ttlMs) ?? { ok: true, value: open };
     }
@@ -93,13 +93,13 @@ export function decodeBareOperation(
     case 'leaseExpire':
     case 'sessionExpire': {
       const term = reader.uint53();
-      if (term < 0) return refuse('INVALID_ARGUMENT', 'a term beyond 2^53');
+      if (term < 0) return refuse('INVALID_ARGUMENT', 'the term must be less than 2^53');
       return { ok: true, value: { type, ids: readIds(reader), term } };
     }
     case 'resolve': {
       const session = reader.int64();
       const sequence = reader.uint53();
-      if (sequence < 0) return refuse('INVALID_ARGUMENT', 'a sequence beyond 2^53');
+      if (sequence < 0) return refuse('INVALID_ARGUMENT', 'the sequence number must be less than 2^53');
       return { ok: true, value: { type, session, sequence } };
     }
     case 'fenceSet': {
@@ -110,7 +110,7 @@ export function decodeBareOperation(
       if (!beginAlike(prefix, line)) return { ok: true, value: { type, prefix, line } };
       return refuse(
         'INVALID_ARGUMENT',
-        'a prefix cannot be fenced by a line that it would keep everybody out of',
+        'the fenced prefix must not overlap the keys of its own lock or election',
       );
     }
     case 'fenceRemove': {
@@ -122,7 +122,7 @@ export function decodeBareOperation(
 
 function checkTtl(ttlMs: number): ReturnType<typeof refuse> | null {
   if (ttlMs >= TTL_MS_MIN && ttlMs <= TTL_MS_MAX) return null;
-  return refuse('INVALID_ARGUMENT', `a time to live is ${TTL_MS_MIN} ms to 2^40 ms`);
+  return refuse('INVALID_ARGUMENT', `the time to live must be from ${TTL_MS_MIN} ms to 2^40 ms`);
 }
 
 /** Whether one of the two byte strings is a prefix of the other. */

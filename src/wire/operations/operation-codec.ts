@@ -66,7 +66,7 @@ const AMOUNT_BYTES = 8;
 const KEY_HEADER_BYTES = 2;
 const VALUE_HEADER_BYTES = 4;
 const CUT_SHORT = 'the operation is cut short, or something follows it';
-const NOT_TAKEN = 'the operation has flags or conditions that its kind does not take';
+const NOT_TAKEN = 'invalid flags or conditions for this kind of operation';
 
 /**
  * Encodes an operation. It does not check the configured size limits; the receiving node does. It throws only if the
@@ -74,12 +74,12 @@ const NOT_TAKEN = 'the operation has flags or conditions that its kind does not 
  */
 export function encodeOperation(operation: Operation): Uint8Array {
   if (operation.type === 'txn') {
-    const writer = begun(operation, 0, 0);
+    const writer = writerWithHeader(operation, 0, 0);
     writeTxn(writer, operation, encodeOperation);
     return writer.bytes;
   }
   if (!isKeyed(operation)) {
-    const writer = begun(operation, 0, 0);
+    const writer = writerWithHeader(operation, 0, 0);
     writeBareOperation(writer, operation);
     return writer.bytes;
   }
@@ -88,7 +88,7 @@ export function encodeOperation(operation: Operation): Uint8Array {
     throw new QuorateError('INVALID_ARGUMENT', `a write takes at most ${CONDITIONS_MAX} conditions`);
   }
   const bytes = encodedBytes(operation, conditions);
-  const writer = begun(operation, flagsOf(operation), conditions.length, bytes);
+  const writer = writerWithHeader(operation, flagsOf(operation), conditions.length, bytes);
   for (const condition of conditions) writeCondition(writer, condition);
   switch (operation.type) {
     case 'put':
@@ -117,7 +117,12 @@ export function encodeOperation(operation: Operation): Uint8Array {
 }
 
 /** Creates a writer and writes the 4-byte header that every operation begins with. */
-function begun({ type }: Operation, flags: number, conditions: number, bytes?: number): ByteWriter {
+function writerWithHeader(
+  { type }: Operation,
+  flags: number,
+  conditions: number,
+  bytes?: number,
+): ByteWriter {
   const writer = new ByteWriter(bytes);
   writer.byte(FORMAT);
   writer.byte(KIND[type]);
@@ -239,7 +244,9 @@ export function readOperation(
       );
     case KIND.delete: {
       if ((flags & ~FLAGS_DELETE) !== 0) break;
-      if (range && conditions.length > 0) return refuse('INVALID_ARGUMENT', 'a range takes no conditions');
+      if (range && conditions.length > 0) {
+        return refuse('INVALID_ARGUMENT', 'a range delete cannot have conditions');
+      }
       const target: KeyRange = { start: key, end };
       return { ok: true, value: fenced({ type: 'delete', target, conditions, returnPrevious }, fence) };
     }
@@ -265,7 +272,7 @@ function checkKeys(key: Bytes, end: Bytes | null, flags: number, limits: Operati
 function checkFence(fence: Fence | undefined, limits: OperationLimits): Refused | null {
   if (fence === undefined) return null;
   return fence.token < 0
-    ? refuse('INVALID_ARGUMENT', 'a token beyond 2^53')
+    ? refuse('INVALID_ARGUMENT', 'the fencing token must be less than 2^53')
     : checkKey(fence.line, limits, false);
 }
 
@@ -298,8 +305,8 @@ function putOf(
     conditions,
     returnPrevious,
   } as const;
-  const hanging = lease === undefined ? put : { ...put, lease };
-  return (flags & FLAG_TICKET) === 0 ? hanging : { ...hanging, ticket: true };
+  const withLease = lease === undefined ? put : { ...put, lease };
+  return (flags & FLAG_TICKET) === 0 ? withLease : { ...withLease, ticket: true };
 }
 
 function decodeCompact(
@@ -310,7 +317,7 @@ function decodeCompact(
   const revision = reader.uint53();
   if (!reader.complete) return refuse('INVALID_ARGUMENT', CUT_SHORT);
   if (flags !== 0 || conditions === null || conditions.length > 0 || revision < 1) {
-    return refuse('INVALID_ARGUMENT', 'a compaction takes a revision and nothing else');
+    return refuse('INVALID_ARGUMENT', 'compact needs a revision (1 to 2^53 - 1) and no flags or conditions');
   }
   return { ok: true, value: { type: 'compact', revision } };
 }

@@ -177,7 +177,7 @@ function readCompare(source: Source): Decoded<Compare> {
   const operator = nameOf(OPERATOR, reader.byte());
   const flags = reader.byte();
   if (what === null || operator === null || (flags | FLAG_RANGE) !== FLAG_RANGE) {
-    return refuse('INVALID_ARGUMENT', 'a compare of a kind that is not known here');
+    return refuse('INVALID_ARGUMENT', 'a compare has an unknown field, operator or flag');
   }
   const target = readRange(source, (flags & FLAG_RANGE) !== 0);
   if (!target.ok) return target;
@@ -192,7 +192,7 @@ function readOperand({ reader, limits }: Source, type: Operand['type']): Decoded
     return checkValue(value, limits) ?? accept({ type, value });
   }
   const number = reader.uint53();
-  return number < 0 ? refuse('INVALID_ARGUMENT', `a ${type} beyond 2^53`) : accept({ type, number });
+  return number < 0 ? refuse('INVALID_ARGUMENT', `${type} must be less than 2^53`) : accept({ type, number });
 }
 
 function readRange({ reader, limits }: Source, isRange: boolean): Decoded<KeyRange> {
@@ -209,7 +209,9 @@ function readStep(source: Source): Decoded<TxnStep> {
     const operation = decode(reader.bytes32());
     if (!operation.ok) return operation;
     const step = operation.value;
-    return isStep(step) ? accept(step) : refuse('INVALID_ARGUMENT', `a ${step.type} stands alone`);
+    return isStep(step)
+      ? accept(step)
+      : refuse('INVALID_ARGUMENT', `${step.type} is not allowed in a transaction`);
   }
   if (kind === KIND_FILTERED) return readFiltered(source);
   return kind === KIND_PAST ? readPast(source) : readRead(source, kind);
@@ -217,7 +219,7 @@ function readStep(source: Source): Decoded<TxnStep> {
 
 function readPast(source: Source): Decoded<PastQuery> {
   const revision = source.reader.uint53();
-  if (revision < 0) return refuse('INVALID_ARGUMENT', 'a revision beyond 2^53');
+  if (revision < 0) return refuse('INVALID_ARGUMENT', 'the revision must be less than 2^53');
   const read = readRead(source, source.reader.byte());
   return read.ok ? accept({ type: 'past', revision, read: read.value }) : read;
 }
@@ -232,8 +234,10 @@ function readFiltered(source: Source): Decoded<PastQuery> {
   ];
   const filter = { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision };
   if (REVISION_BOUNDS.some((bound) => filter[bound] < 0))
-    return refuse('INVALID_ARGUMENT', 'a revision beyond 2^53');
-  if (reader.byte() !== KIND_PAST) return refuse('INVALID_ARGUMENT', 'a filter is of a read of kind 4');
+    return refuse('INVALID_ARGUMENT', 'a revision bound must be less than 2^53');
+  if (reader.byte() !== KIND_PAST) {
+    return refuse('INVALID_ARGUMENT', 'a revision filter must precede a read at a revision (step kind 4)');
+  }
   const past = readPast(source);
   return past.ok ? accept({ ...past.value, filter }) : past;
 }
@@ -258,12 +262,12 @@ function readKey({ reader, limits }: Source): Decoded<Bytes> {
 function readScan(source: Source): Decoded<ScanQuery> {
   const flags = source.reader.byte();
   if ((flags | FLAGS_SCAN) !== FLAGS_SCAN) {
-    return refuse('INVALID_ARGUMENT', 'a scan with flags that are not known here');
+    return refuse('INVALID_ARGUMENT', 'a scan has unknown flags');
   }
   const range = readRange(source, (flags & FLAG_RANGE) !== 0);
   if (!range.ok) return range;
   const limit = source.reader.uint53();
-  if (limit < 0) return refuse('INVALID_ARGUMENT', 'a limit beyond 2^53');
+  if (limit < 0) return refuse('INVALID_ARGUMENT', 'the scan limit must be less than 2^53');
   return accept({
     type: 'scan',
     range: range.value,

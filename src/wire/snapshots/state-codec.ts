@@ -94,7 +94,9 @@ export class StateRowReader {
         return null;
       case 'row': {
         const row = decodeRow(piece);
-        if ((row.type === 'scalars') === this.#hasScalars) throw corrupt('scalars are the first row only');
+        if ((row.type === 'scalars') === this.#hasScalars) {
+          throw corrupt('the scalars row must be first and occur only once');
+        }
         this.#hasScalars = true;
         this.#expect('length', LENGTH_BYTES);
         return row;
@@ -116,7 +118,7 @@ function checkFormat(format: number): void {
 
 function checkedLength(length: number): number {
   if (length > 0 && length <= ROW_BYTES_MAX) return length;
-  throw corrupt(`a row of ${length} bytes; the most is ${ROW_BYTES_MAX}`);
+  throw corrupt(`invalid row length ${length}, expected 1 to ${ROW_BYTES_MAX} bytes`);
 }
 
 function decodeRow(reader: ByteReader): StateRow {
@@ -198,22 +200,22 @@ function decodeRecord(reader: ByteReader): KvRecord {
 function decodeReply(frame: Uint8Array): Reply | null {
   const limits = { frameBytesMax: frame.length, elementsMax: REPLY_ELEMENTS_MAX };
   const decoded = unpackFrame(frame, keptReply, limits);
-  if (!decoded.ok) throw corrupt(`a reply that was kept: ${decoded.reason}`);
+  if (!decoded.ok) throw corrupt(`a stored reply is malformed: ${decoded.reason}`);
   const [only, ...others] = decoded.value;
-  if (only === undefined || others.length > 0) throw corrupt('one reply is kept for a request');
+  if (only === undefined || others.length > 0) throw corrupt('expected one stored reply per request');
   return only;
 }
 
 function count(reader: ByteReader): number {
   const value = reader.uint53();
-  if (value < 0) throw corrupt('a number beyond 2^53');
+  if (value < 0) throw corrupt('a number is 2^53 or larger');
   return value;
 }
 
 function caller(reader: ByteReader): Caller {
   const text = lenientDecoder.decode(reader.bytes16());
   if (isCaller(text)) return text;
-  throw corrupt('a row belongs to a caller');
+  throw corrupt('a row has an invalid caller name');
 }
 
 function corrupt(flaw: string): QuorateError {

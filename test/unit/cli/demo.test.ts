@@ -132,5 +132,5 @@ test('restart waits for a node that cannot serve, but not forever', async () => 
     await restarted({ hasMajority, restart }, node, wait);
   expect(await text(true, () => Promise.resolve())).toBe('n1 is running again');
   expect(await text(false, never)).toBe('n1 is running and waits for a majority');
-  expect(await text(true, never)).toBe('n1 is running, but not ready yet; doctor says why');
+  expect(await text(true, never)).toBe('n1 is running, but not ready yet; run doctor to see why');
 });

@@ -363,7 +363,7 @@ async function printed(format: 'table' | 'json' | 'raw', changes: Case): Promise
 describe('the output of the doctor', () => {
   test('has two lines per cause for people, and one for programs', async () => {
     const changes = { n2: recent(120, 0) };
-    const what = 'the disk of n2 is slow: half of its syncs take 120 ms or more, the slowest took 480';
+    const what = 'the disk of n2 is slow: half of its syncs take 120 ms or more, the slowest took 480 ms';
     const command = 'iostat -x 1 5   # on the machine of n2';
     expect(await printed('table', changes)).toBe(
       `3 of 3 nodes answer, n1 leads: 1 problem.\nwarning   ${what}\n          ${command}\n`,

@@ -107,7 +107,7 @@ describe('a failure', () => {
       details: { currentRevision: 7 },
     });
     expect(describeFailure(error, false)).toBe(
-      'error[CONFLICT]: the key is at revision 7\nhint: read the key again and repeat the command if it is still right\n',
+      'error[CONFLICT]: the key is at revision 7\nhint: read the key again and retry if the change still applies\n',
     );
     expect(JSON.parse(describeFailure(error, true))).toEqual({
       code: 'CONFLICT',

@@ -49,14 +49,18 @@ describe('usage errors end with 2, and standard error contains the mistake and w
       'it must be a whole number of at most 64 bits',
       'quorate increment --help',
     ],
-    ['get k --level bounded', '--level bounded and --max-staleness need each other', ''],
-    ['scan --level local --max-staleness 1s', '--level bounded and --max-staleness need each other', ''],
+    ['get k --level bounded', '--level bounded requires --max-staleness, and no other level accepts it', ''],
+    [
+      'scan --level local --max-staleness 1s',
+      '--level bounded requires --max-staleness, and no other level accepts it',
+      '',
+    ],
     ['resolve 5', 'OPERATION is "5": it must be SESSION/SEQUENCE', 'quorate resolve --help'],
     ['delete', 'delete takes either KEY or --prefix PREFIX', ''],
     ['delete k --prefix p', 'delete takes either KEY or --prefix PREFIX', ''],
-    ['delete --prefix p --if-revision 3', '--if-revision applies to one key', ''],
+    ['delete --prefix p --if-revision 3', '--if-revision cannot be used with --prefix', ''],
     ['delete --prefix=', 'the empty prefix means all keys', 'add --yes to delete all keys'],
-    ['scan --count --limit 2', '--count ignores --limit', ''],
+    ['scan --count --limit 2', '--count cannot be used with --limit', ''],
     // Results from `--data "$DIR"` with a misspelt variable. It would be the working directory.
     ['demo --port 65530 --data=', '--data is "": it must be a path', 'quorate demo --help'],
     ['snapshot save ', 'FILE is "": it must be a path', 'quorate snapshot save --help'],
@@ -77,23 +81,23 @@ describe('usage errors end with 2, and standard error contains the mistake and w
 
   // `d/\xe8` and `d/\xe9` reach a program as the same text.
   test.each([
-    ['put d/\uFFFD x', 'key', 'txn takes any bytes'],
-    ['put d \uFFFD', 'value', 'from standard input'],
-    ['get \uFFFD', 'key', 'txn takes any bytes'],
-    ['increment \uFFFD', 'key', 'txn takes any bytes'],
-    ['delete \uFFFD', 'key', 'txn takes any bytes'],
-    ['delete --prefix \uFFFD', 'prefix', 'txn takes any bytes'],
-    ['scan \uFFFD', 'prefix', 'txn takes any bytes'],
-    ['watch \uFFFD', 'prefix', 'txn takes any bytes'],
-    ['watch --key \uFFFD', 'key', 'txn takes any bytes'],
-    ['fence set \uFFFD lock', 'fenced prefix', 'db.fences of the SDK'],
-    ['fence remove \uFFFD', 'fenced prefix', 'db.fences of the SDK'],
+    ['put d/\uFFFD x', 'key', 'binary key, use txn'],
+    ['put d \uFFFD', 'value', 'reads standard input'],
+    ['get \uFFFD', 'key', 'binary key, use txn'],
+    ['increment \uFFFD', 'key', 'binary key, use txn'],
+    ['delete \uFFFD', 'key', 'binary key, use txn'],
+    ['delete --prefix \uFFFD', 'prefix', 'binary prefix, use txn'],
+    ['scan \uFFFD', 'prefix', 'binary prefix, use txn'],
+    ['watch \uFFFD', 'prefix', 'binary prefix, use txn'],
+    ['watch --key \uFFFD', 'key', 'binary key, use txn'],
+    ['fence set \uFFFD lock', 'fenced prefix', 'db.fences in the SDK'],
+    ['fence remove \uFFFD', 'fenced prefix', 'db.fences in the SDK'],
     ['lock \uFFFD true', 'name', 'UTF-8'],
     ['elect e --value \uFFFD -- true', 'text', 'UTF-8'],
   ])('quorate %s, typed as bytes that are not UTF-8', async (line, what, hint) => {
     const { code, err } = await quorate(line);
     expect(err).toMatch(
-      new RegExp(`^error\\[INVALID_ARGUMENT\\]: the ${what} "[^"]*" is no UTF-8.*\\nhint: .*${hint}`),
+      new RegExp(`^error\\[INVALID_ARGUMENT\\]: the ${what} "[^"]*" is not valid UTF-8.*\\nhint: .*${hint}`),
     );
     expect(code).toBe(2);
   });
@@ -213,10 +217,7 @@ test('put without a value reads standard input to its end, and says so', async (
   const stdin = new PassThrough();
   const io = { ...fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } }), stdin };
   const ended = run(['put', 'a'], io);
-  await vi.waitFor(
-    () => expect(io.said.err()).toBe('reading standard input, which has not ended yet\n'),
-    10_000,
-  );
+  await vi.waitFor(() => expect(io.said.err()).toBe('still waiting for the end of standard input\n'), 10_000);
   expect(store.revision).toBe(1);
   stdin.end('x');
   expect(await ended).toBe(0);

@@ -34,7 +34,7 @@ test('that command uses the cluster of the original command line', async () => {
     const io = fakeIo();
     expect(await run(`put a 1 --timeout 800ms ${flag}`.split(' '), io)).toBe(6);
     expect(io.said.err()).toMatch(
-      new RegExp(`quorate resolve \\d+/\\d+ --endpoints ${store.node.url} finds out`, 'u'),
+      new RegExp(`quorate resolve \\d+/\\d+ --endpoints ${store.node.url} to learn whether`, 'u'),
     );
   }
 });

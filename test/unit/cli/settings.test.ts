@@ -289,7 +289,9 @@ describe('settings are consistent', () => {
   });
 
   test('the range of election timeouts is not empty', () => {
-    expect(refused({ electionTimeoutMaxMs: '320' })).toContain('allowed: a heartbeat above it (350) or more');
+    expect(refused({ electionTimeoutMaxMs: '320' })).toContain(
+      'allowed: that plus a heartbeat (350) or more',
+    );
   });
 
   test('the largest request fits in memory', () => {

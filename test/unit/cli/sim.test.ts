@@ -18,8 +18,8 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
     ['--nodes 4', 'it must be 3 or 5', 'quorate sim --help'],
     ['--minutes 0', 'it must be a number from 0.1', 'quorate sim --help'],
     ['--until 10', 'it must be a time like 90s, 10m or 2h', 'quorate sim --help'],
-    ['--only 3', '--only speaks of the faults of one seed', 'give --seed'],
-    ['--seed 1 --seeds 2 --only 3', '--only speaks of the faults of one seed', 'no --seeds'],
+    ['--only 3', '--only requires exactly one seed', 'pass --seed'],
+    ['--seed 1 --seeds 2 --only 3', '--only requires exactly one seed', 'omit --seeds'],
     ['--seed 1 --only 3;4', 'it must be a list of numbers like 3,7,9, or none', 'quorate sim --help'],
     ['--seed 1 --minutes 0.2 --only 999', 'seed 1 has no fault 999', 'numbered from 0 to'],
     ['--seed 7 --minutes 0.2 --only 999', 'seed 7 has no fault 999', 'it has none'],
@@ -78,7 +78,7 @@ test('a violation is printed with its invariant, a table of its faults, its hist
   0  1.500 s  0.020 s  sleep  n2
   2  1.500 s  0.020 s  sleep  leader
 
-the end of the story
+last events of the run
   [      1.0] n2 leads
 
 replay: quorate sim --seed 1 --only 0,2

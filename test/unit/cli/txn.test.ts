@@ -82,7 +82,7 @@ test('bytes that could not be represented are refused', async () => {
   const codes = [notText.code];
   for (const b64 of ['/w', '/x==', '/w==/w==', '_w==', 5]) {
     const refused = await quorate(store, 'txn', JSON.stringify({ do: [{ put: 'a', value: { b64 } }] }));
-    expect(refused.err).toContain(`{"b64":${JSON.stringify(b64)}} is not {"b64": "…"} with base64`);
+    expect(refused.err).toContain(`{"b64":${JSON.stringify(b64)}} must be {"b64": "…"} with valid base64`);
     codes.push(refused.code);
   }
   expect(new Set(codes)).toEqual(new Set([2]));

@@ -226,11 +226,8 @@ test.each<[string, (db: Db) => unknown]>([
     (db) => untyped(db, 'get', 'a', { timeoutMs: '5000' }),
   ],
   ['an increment is a bigint of 64 bits, such as 1n, not 5', (db) => untyped(db, 'increment', 'a', 5)],
-  ['permits is a whole number from 1 on, not 5n', (db) => untyped(db, 'semaphore', 'a', 5n)],
-  [
-    'a range is { prefix } or { start, end }, and one without either is none',
-    (db) => untyped(db, 'delete', {}),
-  ],
+  ['permits must be an integer >= 1, not 5n', (db) => untyped(db, 'semaphore', 'a', 5n)],
+  ['a range is { prefix } or { start, end }; prefix or start is missing', (db) => untyped(db, 'delete', {})],
   [
     'unknown option "ttl"; allowed: timeoutMs, signal, ttlMs, who',
     (db) => untyped(db, 'lock', 'a', { ttl: 5 }),

@@ -29,7 +29,7 @@ test.each([
   await expect(connected).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message:
-      'the addresses of a cluster are one text, such as ' +
+      'the URL must be a string such as ' +
       `"quorate://127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420", not ${shown}`,
   });
 });

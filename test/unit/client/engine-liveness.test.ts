@@ -134,7 +134,7 @@ test('no request is sent to the only node while it is silent, so at the deadline
   const write = bench.submit(WRITE, 500);
   bench.pass(500);
   expect(bench.result(write)).toBe('UNAVAILABLE not-applied');
-  expect(bench.error(write).message).toMatch(/without an answer from n1/);
+  expect(bench.error(write).message).toMatch(/no answer from n1/);
 });
 
 test('a read that a running node does not answer is sent to another node well before its deadline', () => {

@@ -17,9 +17,9 @@ function shown(value: unknown): string {
 }
 
 test('a value is shown as text, a long one only with its beginning, and binary data as bytes', () => {
-  expect(shown('<b>')).toBe('k\n<b>\nAs n2 has it: revision 7, version 2');
-  expect(shown('x'.repeat(9_000))).toContain('of which the beginning (8 KiB in all)');
-  expect(shown({ b64: btoa('x'.repeat(9_000)) })).toContain('of which the beginning (8 KiB in all)');
+  expect(shown('<b>')).toBe('k\n<b>\nRead from n2: revision 7, version 2');
+  expect(shown('x'.repeat(9_000))).toContain('truncated (8 KiB in total)');
+  expect(shown({ b64: btoa('x'.repeat(9_000)) })).toContain('truncated (8 KiB in total)');
   expect(shown({ b64: '/w==' })).toContain('ff');
   for (const records of [[], [{ key: 'k2', value: 'of the next key' }]])
     expect(valueView({ records }, 'n2', 'k').map(textIn)).toEqual(['The key does not exist any more.']);

@@ -119,7 +119,7 @@ test('a peer needs the certificate of a node, and is identified by it', async ()
 
 test.each([
   ['none', {}, /^401 .*no certificate was sent$/],
-  ['that of a client', ours.keys('n2', 'client'), /^401 .*that of a client was shown$/],
+  ['that of a client', ours.keys('n2', 'client'), /^401 .*a client certificate was sent$/],
   ['one of another CA', theirs.keys('n2'), /^401 .*is not signed by the trusted CA/],
   ['one that has expired', ours.keys('n2', 'node', 41), /^401 .*has expired/],
   ['TLS 1.2', { ...ours.keys('n2'), maxVersion: 'TLSv1.2' }, /alert protocol version/],

@@ -67,7 +67,7 @@ describe('a requested membership change', () => {
   });
 
   test('a node without a valid name is not added, because no snapshot could have it', () => {
-    expect(() => membershipFor(add(''), situation())).toThrow('no name for a node');
+    expect(() => membershipFor(add(''), situation())).toThrow('an invalid node id');
   });
 
   test('removes a node whether or not it is running, and it can be added again', () => {

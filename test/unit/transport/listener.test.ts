@@ -172,7 +172,7 @@ test('a request with two Host headers is refused, and so is an upgrade', async (
     const socket = await raw(port, text);
     await until('the end', () => socket.closed);
     expect(socket.said).toMatch(/^HTTP\/1\.1 400 /u);
-    expect(socket.said).toContain('a request has one Host header, not several');
+    expect(socket.said).toContain('the request has more than one Host header');
   }
 });
 

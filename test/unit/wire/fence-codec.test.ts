@@ -10,7 +10,7 @@ function told(operation: Operation): string {
 const LIMITS = { keyBytesMax: 17, valueBytesMax: 16 };
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-const NOT_TAKEN = 'INVALID_ARGUMENT: the operation has flags or conditions that its kind does not take';
+const NOT_TAKEN = 'INVALID_ARGUMENT: invalid flags or conditions for this kind of operation';
 
 const TICKET: PutOperation = {
   type: 'put',
@@ -36,7 +36,7 @@ test.each<[string, PutOperation, string]>([
   [
     'with a fence of no line',
     { ...TICKET, fence: { line: bytes(''), token: 1 } },
-    'INVALID_ARGUMENT: a key has at least one byte',
+    'INVALID_ARGUMENT: a key cannot be empty',
   ],
 ])('a ticket %s is accepted or refused before the log', (_, ticket, expected) => {
   expect(told(ticket)).toBe(expected);

@@ -71,7 +71,7 @@ describe('a frame', () => {
     const around = Buffer.concat([Buffer.of(0xdd, 0xff), frame, Buffer.of(0xdd, 0xff)]);
     const inside = around.subarray(2, 2 + frame.length);
     expect(unpackFrame(inside, LIMITS)).toEqual({ ok: true, value: [1, 'two'] });
-    expect(reasonFor(around.subarray(2, 3 + frame.length))).toBe('bytes behind the end of the frame');
+    expect(reasonFor(around.subarray(2, 3 + frame.length))).toBe('unexpected bytes after the frame');
   });
 });
 
@@ -110,25 +110,25 @@ it('bytes of another JavaScript realm are encoded as bytes', () => {
 
 describe('a frame is refused with the reason if', () => {
   it.each([
-    ['it is empty', '', 'the frame ends in the middle'],
-    ['it is no list', '01', 'a frame is an array of messages'],
-    ['it holds a small map', '91 80', 'a map has no place in a frame'],
-    ['it holds a map', '91 de 0001 01 01', 'type 0xde has no place in a frame'],
-    ['it holds a large map', '91 df 00000001 01 01', 'type 0xdf has no place in a frame'],
-    ['it holds a record definition', '91 d4 72 40', 'type 0xd4 has no place in a frame'],
-    ['it holds a timestamp', '91 d6 ff 00000000', 'type 0xd6 has no place in a frame'],
-    ['it holds a regular expression', '91 c7 02 78 a0 a0', 'type 0xc7 has no place in a frame'],
-    ['it holds the type that never is', '91 c1', 'type 0xc1 has no place in a frame'],
-    ['it holds a float32', '91 ca 3f800000', 'type 0xca has no place in a frame'],
-    ['it holds a fraction', '91 cb 3ff8000000000000', 'a fraction has no place in a frame'],
-    ['it holds infinity', '91 cb 7ff0000000000000', 'a fraction has no place in a frame'],
-    ['it holds NaN', '91 cb 7ff8000000000000', 'a fraction has no place in a frame'],
-    ['it holds negative zero', '91 cb 8000000000000000', 'a fraction has no place in a frame'],
-    ['it holds 2^53 as a float', '91 cb 4340000000000000', 'a fraction has no place in a frame'],
-    ['a string is longer than the rest', '91 a2 61', 'the frame ends in the middle'],
-    ['bytes are longer than the rest', '91 c6 ffffffff 00', 'the frame ends in the middle'],
-    ['a number is cut', '91 cf 00000000', 'the frame ends in the middle'],
-    ['something follows it', '90 90', 'bytes behind the end of the frame'],
+    ['it is empty', '', 'the frame is truncated'],
+    ['it is no list', '01', 'a frame must be a list of messages'],
+    ['it holds a small map', '91 80', 'unexpected map in a frame'],
+    ['it holds a map', '91 de 0001 01 01', 'unexpected type 0xde in a frame'],
+    ['it holds a large map', '91 df 00000001 01 01', 'unexpected type 0xdf in a frame'],
+    ['it holds a record definition', '91 d4 72 40', 'unexpected type 0xd4 in a frame'],
+    ['it holds a timestamp', '91 d6 ff 00000000', 'unexpected type 0xd6 in a frame'],
+    ['it holds a regular expression', '91 c7 02 78 a0 a0', 'unexpected type 0xc7 in a frame'],
+    ['it holds the type that never is', '91 c1', 'unexpected type 0xc1 in a frame'],
+    ['it holds a float32', '91 ca 3f800000', 'unexpected type 0xca in a frame'],
+    ['it holds a fraction', '91 cb 3ff8000000000000', 'unexpected float in a frame'],
+    ['it holds infinity', '91 cb 7ff0000000000000', 'unexpected float in a frame'],
+    ['it holds NaN', '91 cb 7ff8000000000000', 'unexpected float in a frame'],
+    ['it holds negative zero', '91 cb 8000000000000000', 'unexpected float in a frame'],
+    ['it holds 2^53 as a float', '91 cb 4340000000000000', 'unexpected float in a frame'],
+    ['a string is longer than the rest', '91 a2 61', 'the frame is truncated'],
+    ['bytes are longer than the rest', '91 c6 ffffffff 00', 'the frame is truncated'],
+    ['a number is cut', '91 cf 00000000', 'the frame is truncated'],
+    ['something follows it', '90 90', 'unexpected bytes after the frame'],
   ])('%s', (_, digits, reason) => {
     expect(reasonFor(hex(digits))).toBe(reason);
   });
@@ -149,7 +149,7 @@ describe('a frame is refused with the reason if', () => {
     ]);
     for (let length = 0; length < frame.length; length += 1) {
       expect(reasonFor(frame.subarray(0, length))).toMatch(
-        /^the frame ends in the middle$|^more than \d elements$/u,
+        /^the frame is truncated$|^more than \d elements$/u,
       );
     }
   });

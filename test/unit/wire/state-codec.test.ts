@@ -127,11 +127,11 @@ describe('a stream is refused', () => {
       'without scalars',
       '02 0000000c 07 000000000000012c 0001 61',
       'CORRUPT',
-      'scalars are the first row only',
+      'the scalars row must be first and occur only once',
     ],
-    ['with two of them', SCALARS + SCALARS.slice(3), 'CORRUPT', 'scalars are the first row only'],
-    ['with an empty row', `${SCALARS} 00000000`, 'CORRUPT', 'a row of 0 bytes'],
-    ['with a row beyond all measure', `${SCALARS} 02000001`, 'CORRUPT', 'a row of 33554433 bytes'],
+    ['with two of them', SCALARS + SCALARS.slice(3), 'CORRUPT', 'must be first and occur only once'],
+    ['with an empty row', `${SCALARS} 00000000`, 'CORRUPT', 'invalid row length 0,'],
+    ['with a row beyond all measure', `${SCALARS} 02000001`, 'CORRUPT', 'invalid row length 33554433,'],
     ['with an unknown kind', `${SCALARS} 00000001 09`, 'CORRUPT', 'row kind 9 is not known here'],
     ['with a row that is short', `${SCALARS} 00000003 07 0000`, 'CORRUPT', 'kind 7 is cut short'],
     [
@@ -144,19 +144,19 @@ describe('a stream is refused', () => {
       'with a number beyond 2^53',
       `${SCALARS} 0000000c 07 002000000000000c 0001 61`,
       'CORRUPT',
-      'a number beyond 2^53',
+      'a number is 2^53 or larger',
     ],
     [
       'with a reply that is none',
       `${SCALARS} 00000017 04 0000010000000000 0000000000000004 00000002 91 c3`,
       'CORRUPT',
-      'a reply that was kept: expected a tagged tuple',
+      'a stored reply is malformed: expected a tagged tuple',
     ],
     [
       'with two replies to one request',
       `${SCALARS} 00000018 04 0000010000000000 0000000000000004 00000003 92 c0 c0`,
       'CORRUPT',
-      'one reply is kept for a request',
+      'expected one stored reply per request',
     ],
   ])('%s', (_, hex, code, message) => {
     const read = (): unknown => new StateRowReader().push(bytesOf(hex));

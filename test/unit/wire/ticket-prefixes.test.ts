@@ -18,5 +18,5 @@ test('no line is the prefix of another one, whatever their names are', () => {
 });
 
 test.each(['', '\udc80'])('a name %j has no line', (name) => {
-  expect(() => lineOf('lock', name)).toThrow('the name of a lock must be a string that is not empty');
+  expect(() => lineOf('lock', name)).toThrow('the name of a lock must be a non-empty string');
 });

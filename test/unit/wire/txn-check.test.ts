@@ -117,7 +117,11 @@ describe('a transaction', () => {
   });
 
   it.each([
-    ['a compaction in it', '01050000 0000 0001 01 0000000c 010400000000000000000001 0000', 'stands alone'],
+    [
+      'a compaction in it',
+      '01050000 0000 0001 01 0000000c 010400000000000000000001 0000',
+      'compact is not allowed in a transaction',
+    ],
     [
       'a compare of what there is not',
       '01050000 0001 06 01 00 0001 61 0000000000000000 0000 0000',
@@ -131,7 +135,7 @@ describe('a transaction', () => {
     ['a step that there is not', '01050000 0000 0001 09 0000', 'step kind 9'],
     ['a step of the past that is none', '01050000 0000 0001 04 0000000000000001 01 0000', 'step kind 1'],
     ['a scan with a flag too many', '01050000 0000 0001 03 20 0001 61 0000000000000000 0000', 'flags'],
-    ['no key to read', '01050000 0000 0001 02 0001 0000 0000', 'at least one byte'],
+    ['no key to read', '01050000 0000 0001 02 0001 0000 0000', 'a key cannot be empty'],
     ['flags', '01050100 0000 0000 0000', 'flags or conditions'],
     ['something behind it', '01050000 0000 0000 0000 00', 'something follows it'],
     ['256 steps that are not there', '01050000 0000 0100', 'step kind 0'],

@@ -133,7 +133,7 @@ export function noAnswer(request: Request, link: Link, now: Millis): QuorateErro
 
 export function onlySilentNodes(links: readonly Link[]): QuorateError {
   const names = links.map(({ nodeId }) => nodeId).join(', ');
-  return new QuorateError('UNAVAILABLE', `connected, but without an answer from ${names}`);
+  return new QuorateError('UNAVAILABLE', `connected, but no answer from ${names}`);
 }
 
 export function notSent(request: Request, now: Millis): QuorateError {
@@ -165,7 +165,7 @@ export function requestTooLarge(actual: number, limit: number): QuorateError {
 
 /** Returns the error for a watch whose next revision was compacted. It tells the caller how to start again. */
 export function forgottenHistory(next: number, cause: QuorateError): QuorateError {
-  const message = `the watch stood at revision ${next}, and ${cause.message}: begin anew from a snapshot`;
+  const message = `cannot watch from revision ${next}: ${cause.message}; restart from a snapshot`;
   return new QuorateError('COMPACTED', message, { details: cause.details, cause });
 }
 

@@ -134,7 +134,7 @@ export class OpenWatch {
     if (revision < this.next || revision !== begun) {
       return {
         ok: false,
-        reason: `told of revision ${revision} where ${Math.max(begun, this.next)} was due`,
+        reason: `sent revision ${revision}, expected ${Math.max(begun, this.next)}`,
       };
     }
     if (this.attachment !== null) this.attachment.credit -= encoded.length;

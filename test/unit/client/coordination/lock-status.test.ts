@@ -85,6 +85,6 @@ test('a candidate shows the value that it announces, and nothing else', async ()
 test('the name of a holder is text', async () => {
   await withStore(async (db) => {
     const lock: unknown = Reflect.apply(Reflect.get(db, 'lock'), db, ['jobs', { who: new Uint8Array(1) }]);
-    await expect(lock).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', message: 'who is a string' });
+    await expect(lock).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', message: '"who" must be a string' });
   });
 });

@@ -213,7 +213,7 @@ test('a worker that was paused until another one had its item takes the next one
 
 test.each([0, 1.5, -1])('%s is not a valid number of permits or parties', async (count) => {
   await withStore(async (db) => {
-    expect(() => db.semaphore('a', count)).toThrow('permits is a whole number');
-    expect(() => db.barrier('a', count)).toThrow('parties is a whole number');
+    expect(() => db.semaphore('a', count)).toThrow('permits must be an integer');
+    expect(() => db.barrier('a', count)).toThrow('parties must be an integer');
   });
 });

@@ -76,7 +76,7 @@ test('existing files are neither overwritten nor extended', async () => {
   await mkdir(path.join(output, 'n2', 'letters'), { recursive: true });
   await expect(restore(output)).rejects.toMatchObject({
     code: 'DATA_DIR_UNUSABLE',
-    message: expect.stringContaining('n2 is there already'),
+    message: expect.stringContaining('n2 already exists'),
   });
   expect(await readdir(output)).toEqual(['n2']);
 });
@@ -91,10 +91,10 @@ test('existing empty folders, such as new volumes, are used', async () => {
 test.each([
   ['a flipped bit in chunk 1', (): Buffer => flipped(-300_000), 'chunk 1 fails its check'],
   ['a cut end', (): Buffer => sound.subarray(0, -100_000), 'chunk 2 is cut short'],
-  ['a missing checksum', (): Buffer => sound.subarray(0, -1), 'the checksum of the whole does not fit'],
-  ['something behind it', (): Buffer => Buffer.concat([sound, Buffer.of(0)]), 'something follows its end'],
-  ['another file', (): Buffer => Buffer.from('{}'), 'is no snapshot'],
-  ['an empty file', (): Buffer => Buffer.alloc(0), 'is no snapshot'],
+  ['a missing checksum', (): Buffer => sound.subarray(0, -1), 'the file checksum does not match'],
+  ['something behind it', (): Buffer => Buffer.concat([sound, Buffer.of(0)]), 'extra data at the end'],
+  ['another file', (): Buffer => Buffer.from('{}'), 'is not a snapshot'],
+  ['an empty file', (): Buffer => Buffer.alloc(0), 'is not a snapshot'],
 ])('%s is refused with a specific error, and leaves no files behind', async (_name, spoilt, said) => {
   await writeFile(backup, spoilt());
   const restoring = restore(path.join(folder, 'new'));

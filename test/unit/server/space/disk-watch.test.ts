@@ -94,7 +94,7 @@ describe('a node that is short of disk space', () => {
     one.lookAt(RESERVE - 1, RESERVE, 1.25 * RESERVE - 1, 1.25 * RESERVE, RESERVE, RESERVE);
     expect(one.posted).toEqual([SHORT, SHORT, SHORT, AMPLE]);
     expect(one.said).toEqual([
-      'less disk space is free than diskReserveBytes',
+      'free disk space is below diskReserveBytes',
       'enough disk space is free again',
     ]);
   });
