@@ -68,7 +68,13 @@ export class Server {
     const postgres = this.#postmaster();
     if (postgres === null) return;
     const others = readFileSync(`/proc/${postgres}/task/${postgres}/children`, 'utf8').match(/\d+/gu) ?? [];
-    for (const pid of [postgres, ...others.map(Number)]) process.kill(pid, 'SIGKILL');
+    for (const pid of [postgres, ...others.map(Number)]) {
+      try {
+        process.kill(pid, 'SIGKILL');
+      } catch {
+        // The process has noticed that the first one is gone, and has ended by itself.
+      }
+    }
   }
 
   /** Ends PostgreSQL without saving anything, but lets it release its shared memory. */

@@ -143,6 +143,8 @@ describe('demo --no-shell', () => {
     const [, offered = ''] = /quorate demo --port (\d+) are free/.exec(err) ?? [];
     await using demo = new Running(['demo', '--no-shell', '--port', offered]);
     expect((await readyLine(demo)).endpoints[0]).toBe(`127.0.0.1:${offered}`);
+    demo.signal('SIGTERM');
+    await demo.ended;
   });
 });
 

@@ -38,11 +38,12 @@ test('nodes that do not allow drills refuse them, and report that setting', asyn
 
 test('a drill that would cost the cluster its majority is refused by the command and by the node', async () => {
   await using cluster = await startCluster(ALLOWED);
+  const dry = await drill(cluster, '--dry-run');
+  // On a busy machine the leader can change while the command starts, so the test looks it up afterwards.
   const leader = await cluster.leader();
-  const [one, other] = await cluster.followers();
+  const [one, other] = cluster.nodes.filter((node) => node !== leader);
   if (one === undefined || other === undefined) throw new Error('there are two followers');
 
-  const dry = await drill(cluster, '--dry-run');
   expect(dry).toMatchObject({ code: 0, out: '' });
   expect(dry.err).toBe(
     `a drill is possible now: the leader ${leader.id} is paused for 1000 ms, and the other nodes elect a new leader\n`,
@@ -108,9 +109,10 @@ test('a lost acknowledged write is detected, and the command ends with 7', async
 test('a command that is killed during a drill leaves a cluster that recovers by itself', async () => {
   await using cluster = await startCluster(ALLOWED);
   const db = await cluster.connect();
-  const struck = await cluster.leader();
   const args = ['drill', 'leader-isolate', '--for', '3s', '--endpoints', cluster.endpoints];
   await using running = new Running(args);
+  const [, id = ''] = await running.logs(/^starting in 1 s: the leader (\S+) /mu);
+  const struck = cluster.local.node(id);
   await waitFor('it is cut off', async () => {
     const { members } = await struck.status();
     return members.filter(({ linked }) => linked).length === 1 ? true : undefined;
@@ -126,7 +128,9 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
   expect(await countOf(cluster, RECORDS)).toBe(1);
   await waitFor('its keys gone', async () => ((await db.count(PROBES)) === 0 ? true : undefined), 40_000);
   const report = await quorate(['report', '-o', 'raw', '--endpoints', cluster.endpoints]);
-  expect(report.out).toMatch(new RegExp(`\\tleader-isolate\\t${struck.id}\\t-\\t-\\t-\\t-\\n$`));
+  // Real failovers can follow on a busy machine, but the one that the drill caused must not be listed.
+  const unmeasured = `\\tleader-isolate\\t${id}\\t-\\t-\\t-\\t-\\n`;
+  expect(report.out).toMatch(new RegExp(`${unmeasured}(?!\\S+\\tleader-lost\\t${id}\\t)`));
   const metrics = await (await fetch(`http://${struck.client}/metrics`)).text();
   expect(metrics).toMatch(/^quorate_last_drill_timestamp_seconds 1\d{9}\.?\d*$/m);
 });

@@ -148,9 +148,9 @@ test('a sync that fails ends the node with IO_FAILED', async (context) => {
   if (!failSync.able) return context.skip(failSync.why);
   const [node] = cluster.nodes;
   if (node === undefined) throw new Error('a cluster of one has a node');
-  const db = await cluster.connect({ timeoutMs: 1_000 });
+  const db = await cluster.connect();
   await cluster.failSync(node);
-  await failureOf(db.put('a', 'b'));
+  await failureOf(db.put('a', 'b', { timeoutMs: 1_000 }));
   await waitFor('the node says why', async () => {
     const said = await cluster.said(node);
     return said.some((line) => line.includes('IO_FAILED')) ? true : undefined;

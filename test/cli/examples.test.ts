@@ -53,8 +53,8 @@ async function greetsEverybodyOnce(cluster: Cluster, db: Database): Promise<void
 
 async function limitsTheRate(cluster: Cluster): Promise<void> {
   await using program = example('rate-limiter', cluster);
-  const [said] = await program.prints(/(?:passed\n){5}(?:refused\n)+passed\n/u);
-  expect(said).not.toMatch(/(?:passed\n){6}/u);
+  // One whole window, in which exactly five requests pass, and the beginning of the next one.
+  await program.prints(/(?:^|refused\n)(?:passed\n){5}(?:refused\n)+passed\n/u);
 }
 
 async function knowsWhoServes(cluster: Cluster): Promise<void> {

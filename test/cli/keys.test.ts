@@ -138,6 +138,8 @@ describe('without a majority', () => {
     const [first, second, third] = cluster.nodes;
     if (first === undefined || second === undefined || third === undefined) throw new Error('three nodes');
     await ok('put', 'before', 'one');
+    // The local read needs the write on the first node, which may not be part of the majority that acknowledged it.
+    await cluster.wholeAgain();
     await second.kill9();
     await third.kill9();
     const endpoints = `quorate://${first.client}`;

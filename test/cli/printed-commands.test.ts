@@ -102,7 +102,8 @@ test('for every problem that prevents a node from joining, the printed command r
   await Promise.all(cluster.nodes.map((node) => node.kill9()));
   await shell.type(command);
   for (const { id, dataDir } of cluster.nodes) {
-    await rm(dataDir, { recursive: true });
+    // A node that started slowly was killed before it had created its directory.
+    await rm(dataDir, { recursive: true, force: true });
     await rename(path.join(`${n1.dataDir}.restored`, id), dataDir);
   }
   await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));

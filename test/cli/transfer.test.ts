@@ -46,6 +46,11 @@ test('transfer prints the reason if it cannot move the leadership, and changes n
     err: expect.stringContaining('error[TRANSFER_REFUSED]: '),
   });
   stopped.resume();
+  // The leader has closed its connection to the paused node, and needs that node for a majority after the kill. A
+  // write that all nodes have applied proves that the two are connected again.
+  const db = await cluster.connect();
+  await db.put('resumed', stopped.id);
+  await cluster.local.wholeAgain();
   await killed.kill9();
   expect(await transfer('--to', killed.id)).toMatchObject({
     code: 5,

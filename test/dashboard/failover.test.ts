@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test, type TestContext } from 'vitest';
 import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
 import { connect } from '../../src/client/index.ts';
 import { lineFor, newToken } from '../../src/server/access/tokens.ts';
+import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
 import { TestAuthority, writeKeys } from '../support/test-authority.ts';
@@ -110,6 +111,11 @@ test('when the node that served the page is killed, the page shows the next lead
   const old = await cluster.leader();
   const { page, complaints } = await open(browser, `http://${old.client}/`);
   await reads(page, 'Serves, and tolerates one more failure', '.headline');
+  // On a busy machine, opening a page can delay the leader for long enough to cause an election.
+  if ((await cluster.leader()) !== old) {
+    const back = await quorate(['transfer', '--to', old.id, '--endpoints', cluster.endpoints]);
+    expect(back).toMatchObject({ code: 0 });
+  }
   await reads(page, `${old.id} has led for`, '.leads');
 
   await old.kill9();

@@ -79,10 +79,13 @@ async function statusCode(url: string, ca: Buffer): Promise<number | undefined> 
 }
 
 async function startProxy(cluster: Cluster): Promise<Proxy> {
-  const [any = 0, leader = 0] = await freePorts(2);
   const { folder } = cluster.local;
   // The certificates of the nodes are valid for this host.
   const host = cluster.nodes[0]?.client.replace(/:.*/u, '');
+  // `freePorts` looks at 127.0.0.1, so it can return the ports of the nodes.
+  const taken = cluster.nodes.flatMap((node) => [node.client, node.peer]);
+  const ports = await freePorts(taken.length + 2);
+  const [any = 0, leader = 0] = ports.filter((port) => !taken.includes(`${host}:${port}`));
   let text = readText('cluster/haproxy/haproxy.cfg')
     .replace('bind :7400', `bind ${host}:${any}`)
     .replace('bind :7410', `bind ${host}:${leader}`)

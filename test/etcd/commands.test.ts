@@ -62,6 +62,8 @@ async function etcdctl(
   const child = spawn('etcdctl', [endpoints, ...tls, ...args], {
     env: { ...process.env, ETCDCTL_API: '3' },
   });
+  // The command can end before its input is written.
+  child.stdin.on('error', () => {});
   child.stdin.end(input);
   const [output, errors, [code]] = await Promise.all([
     text(child.stdout),

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rename, writeFile } from 'node:fs/promises';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -41,7 +41,9 @@ test('a watch ends when the access token of its client is revoked', async () => 
   const session = connect(`https://${node.client}`, { ca: await readFile(authority) });
   const [revoked, kept] = [await watching(session, { token }), await watching(session, { token: other })];
   const ended = once(revoked, 'trailers');
-  await writeFile(tokens, `${lineFor('other', other)}\n`, { mode: 0o600 });
+  // A file that is written in place is empty for a moment, which could revoke both tokens.
+  await writeFile(`${tokens}.new`, `${lineFor('other', other)}\n`, { mode: 0o600 });
+  await rename(`${tokens}.new`, tokens);
   const [status] = await ended;
   expect(status).toMatchObject({ 'grpc-message': 'etcdserver: invalid auth token' });
   const changed = once(kept, 'data');

@@ -9,5 +9,7 @@ test('etcdctl and the SDK read what the other has written', async () => {
   expect(await etcdctl(cluster.nodes, 'put', 'a', '1')).toBe('OK\n');
   expect((await db.get('a'))?.text()).toBe('1');
   await db.put('b', '2');
-  expect(await etcdctl(cluster.nodes, 'get', '', '--from-key')).toBe('a\n1\nb\n2\n');
+  const all = await etcdctl(cluster.nodes, 'get', '', '--from-key');
+  // An unplanned election adds the record of a failover.
+  expect(all.replaceAll(/^~failover\/.*\n.*\n/gmu, '')).toBe('a\n1\nb\n2\n');
 });

@@ -33,6 +33,8 @@ test('a lock passes to the next one in the line, but not to a client that has go
   const third = connection.call(rpc.LOCK, { name, lease: 18n });
   await places(3);
 
+  // A node removes a place only if it has applied the write that made it. This read waits for that.
+  await gone.call(rpc.RANGE, { key: name });
   gone[Symbol.dispose]();
   await places(2);
   expect(await second).toBe('gone');

@@ -2,6 +2,7 @@ import type { Lease } from 'etcd3';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { FAILOVERS_PREFIX } from '../../src/wire/keys/node-records.ts';
 import { startCluster } from '../support/cluster.ts';
 import { EtcdClient } from './support/client.ts';
 
@@ -58,7 +59,9 @@ test('etcd3 has transactions, leases, locks and elections', async () => {
     ).succeeded;
   };
   expect([await move(), await move()]).toEqual([true, false]);
-  expect(await client.getAll().strings()).toEqual({ b: '1' });
+  const all = Object.entries(await client.getAll().strings());
+  // An unplanned election adds the record of a failover.
+  expect(all.filter(([key]) => !key.startsWith(FAILOVERS_PREFIX))).toEqual([['b', '1']]);
   await client.stm().transact(async (tx) => {
     await tx.put('c').value(`${await tx.get('b').string()}2`);
   });

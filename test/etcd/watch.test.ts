@@ -10,8 +10,9 @@ const bytes = (text: string): Buffer => Buffer.from(text);
 const ALL = { key: bytes('a'), range_end: bytes('c') };
 
 test('a stream has many watches, and each gets whole revisions in their order', async () => {
-  await using cluster = await startCluster();
-  using client = new EtcdClient(cluster.nodes.slice(0, 1));
+  // With several nodes, an unplanned election would add the record of a failover and shift the revisions.
+  await using cluster = await startCluster({ nodes: 1 });
+  using client = new EtcdClient(cluster.nodes);
   const base = await client.revision();
   using stream = await WatchStream.open(client);
   const next = async (count: number): Promise<readonly string[]> =>
@@ -51,15 +52,18 @@ test('a stream has many watches, and each gets whole revisions in their order', 
 test('progress that a client asks for covers all watches of its stream', async () => {
   await using cluster = await startCluster();
   using client = new EtcdClient(cluster.nodes.slice(1, 2));
-  const base = await client.revision();
   using stream = await WatchStream.open(client);
   stream.ask({ create_request: ALL }, { create_request: { key: bytes('z') } });
   await stream.next(2);
   for (let round = 1; round <= 50; round += 1) {
-    await client.put('a').value(round);
+    const { header } = await client.put('a').value(round);
+    const written = Number(header.revision);
     stream.ask({ progress_request: {} });
-    const responses = (await stream.next(2)).map((response) => inWords(response, base));
-    expect(responses).toEqual([`watch 0 at ${round}, PUT a=${round} at ${round}`, `watch -1 at ${round}`]);
+    const [event, progress] = (await stream.next(2)).map((response) => inWords(response, written));
+    expect(event).toBe(`watch 0 at 0, PUT a=${round} at 0`);
+    // There is no later revision, unless a new leader has recorded a failover.
+    const later = (await client.revision()) - written;
+    expect(Array.from({ length: later + 1 }, (_, at) => `watch -1 at ${at}`)).toContain(progress);
   }
 });
 

@@ -64,7 +64,7 @@ test('access rules apply to all callers, also after a change and on open connect
   await ops.put('shared/x', '1');
   await ops.put('other/x', '1');
   await app.put('app/x', '1', { ifAbsent: true });
-  expect(await app.get('shared/x')).not.toBeNull();
+  expect((await app.get('shared/x'))?.text()).toBe('1');
   await (await app.lock('nightly')).release();
   expect(await codeOf(app.put('shared/x', '2'))).toBe('PERMISSION_DENIED');
   expect(await codeOf(app.get('other/x'))).toBe('PERMISSION_DENIED');
@@ -99,7 +99,7 @@ test('access rules apply to all callers, also after a change and on open connect
   expect(await codeOf(app.get('app/x'))).toBe('ok');
 
   await write('cert:app everything');
-  await node.logs(/the access rules stay as they were/);
+  await node.logs(/the access rules were not reloaded/);
   expect(await codeOf(app.get('app/x'))).toBe('ok');
   expect(await cli('ops', 'doctor')).toMatchObject({
     out: expect.stringContaining('keeps its last valid access rules'),

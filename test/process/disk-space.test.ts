@@ -213,5 +213,6 @@ async function deletes(db: Database, key: string): Promise<void> {
 
 async function expectFullDiskToEnd(node: LocalNode): Promise<void> {
   expect(await node.exit).toEqual({ code: EXIT_UNHEALTHY, signal: null });
-  expect(node.tail(5)).toMatch(/error\[IO_FAILED\]: .*No space left on device/u);
+  // The first failed write can be one of LevelDB ("No space") or one of Node.js ("no space").
+  expect(node.tail(5)).toMatch(/error\[IO_FAILED\]: .*[Nn]o space left on device/u);
 }

@@ -14,8 +14,12 @@ test('when members move with their data, the others find them without a restart'
   // Of two nodes, the one with the smaller id connects. So n2 finds the leader, but n1 does not find n2, which it
   // needs when n3 has moved.
   const asked = { method: 'POST', headers: { 'quorate-request': '1' } };
-  await fetch(`http://${(await cluster.leader()).client}/v1/transfer?to=n3`, asked);
-  await waitFor('n3 to lead', async () => ((await cluster.leader()) === n3 ? true : undefined));
+  await waitFor('n3 to lead', async () => {
+    // The leader refuses or abandons a transfer while n3 is slow to answer, and does not repeat it.
+    const answer = await fetch(`http://${(await cluster.leader()).client}/v1/transfer?to=n3`, asked);
+    await answer.text();
+    return (await cluster.leader()) === n3 ? true : undefined;
+  });
   await n2.stop();
   await (await local.move('n2')).start();
   await n3.stop();

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 
+import { FAILOVERS_PREFIX } from '../../src/wire/keys/node-records.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
-import { startCluster, type Cluster, type Database } from '../support/cluster.ts';
+import { startCluster, type Cluster, type Database, type Status } from '../support/cluster.ts';
 import type { Milestone } from '../support/milestones.ts';
 import { differences, loadRecords, MIME_RECORDS, type LoadResult } from '../support/record-load.ts';
 import { milliseconds, report } from '../support/report.ts';
@@ -76,13 +77,30 @@ async function verify(
   expect(load.revisions.size).toBe(total);
   expect(new Set(load.revisions.values()).size).toBe(total);
   expect(await differences(db, load)).toEqual([]);
-  const states = (await caughtUp(cluster)).map(stateOf);
-  expect(new Set(states).size, states.join('\n')).toBe(1);
+  const before = await commonState(cluster);
 
   // A power cut: all nodes end without a graceful stop and restart with the data on their disks.
   await Promise.all(cluster.nodes.map((node) => node.kill9()));
   await cluster.local.startAll();
   expect(await differences(db, load)).toEqual([]);
-  const after = (await caughtUp(cluster)).map(stateOf);
-  expect(new Set([...states, ...after]).size, [...states, ...after].join('\n')).toBe(1);
+  const after = await commonState(cluster);
+  // On a busy machine a leader can be lost meanwhile. The next leader stores a record of that failover, which is the
+  // only change that is allowed.
+  let added = 0;
+  for await (const { modRevision } of db.scan({ prefix: FAILOVERS_PREFIX })) {
+    if (modRevision > before.revision && modRevision <= after.revision) added += 1;
+  }
+  expect(after).toMatchObject({
+    revision: before.revision + added,
+    keyCount: before.keyCount + added,
+    digest: added === 0 ? before.digest : after.digest,
+  });
+}
+
+/** Waits until all nodes have caught up, checks that their states are equal, and returns the status of one. */
+async function commonState(cluster: Cluster): Promise<Status> {
+  const statuses = await caughtUp(cluster);
+  const states = statuses.map(stateOf);
+  expect(new Set(states).size, states.join('\n')).toBe(1);
+  return statuses[0] ?? expect.unreachable('a cluster has nodes');
 }

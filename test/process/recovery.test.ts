@@ -69,7 +69,9 @@ test('while another node is down, a node that lost data waits to be admitted, al
   await caughtUp(cluster);
   const [damaged, away] = await cluster.followers();
   if (damaged === undefined || away === undefined) expect.unreachable('three nodes have two followers');
-  await Promise.all([damaged.kill9(), away.kill9()]);
+  // A graceful stop records all writes in the watermark file. After a kill, that file can lack the last few writes,
+  // which are half of this short log, and the node would not notice their loss.
+  await Promise.all([damaged.stop(), away.kill9()]);
   await spoil(path.join(damaged.dataDir, 'log'));
 
   for (const life of ['first', 'second']) {
@@ -150,7 +152,7 @@ async function flip(name: string): Promise<void> {
   await writeFile(name, bytes);
 }
 
-/** Damages LevelDB's newest log files. They still contain the data, because the node was killed. */
+/** Damages LevelDB's newest log files. They contain the data until LevelDB is opened again. */
 async function spoil(log: string): Promise<void> {
   const names = (await readdir(log)).filter((name) => name.endsWith('.log'));
   for (const name of names) {

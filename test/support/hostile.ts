@@ -61,7 +61,11 @@ function raw(name: string, bytes: () => Buffer): Attack {
 }
 
 async function closed(name: string, socket: Socket): Promise<string> {
-  await within(name, once(socket, 'close'));
+  // Not `once`, which rejects if the node resets the connection.
+  const closing = new Promise((resolve) => {
+    socket.once('close', resolve);
+  });
+  await within(name, closing);
   return 'socket closed';
 }
 

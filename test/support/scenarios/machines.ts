@@ -212,6 +212,7 @@ export const powerCutAfterLies: Scenario = {
     const { cluster } = stage;
     const { nodes } = cluster;
     for (const node of nodes) await cluster.lieAboutSync(node);
+    await stage.servedAfter(stage.now);
     await stage.pass(500);
     await Promise.all(nodes.map((node) => cluster.powerCut(node)));
     stage.proveHarm(nodes.length);

@@ -4,6 +4,8 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
+import { waitFor } from '../../../scripts/support/wait-for.mjs';
+
 const PROGRAM = fileURLToPath(new URL('crowd-program.mjs', import.meta.url));
 
 export interface CrowdPlan {
@@ -47,6 +49,16 @@ export class Crowd implements Disposable {
   async news(): Promise<CrowdNews> {
     this.#child.stdin.write('\n');
     return JSON.parse(await this.#line());
+  }
+
+  /** Collects events until there are `count` of them, or a watch has ended. The crowd is another process, and may lag. */
+  async newsOf(count: number): Promise<CrowdNews> {
+    let heard: CrowdNews['heard'] = [];
+    return await waitFor(`${count} events in the crowd`, async () => {
+      const news = await this.news();
+      heard = heard.concat(news.heard);
+      return heard.length >= count || news.ended.length > 0 ? { heard, ended: news.ended } : undefined;
+    });
   }
 
   async #line(): Promise<string> {

@@ -137,9 +137,9 @@ export async function crowded(cluster: Cluster, connections: number, watchesEach
     }
   };
   await Promise.all(Array.from({ length: LANES }, write));
-  await beside.heard(from + told.size - 1);
+  await beside.heard(Math.max(...told.values()));
   await beside.stop();
-  const { heard, ended } = await crowd.news();
+  const { heard, ended } = await crowd.newsOf(told.size);
   const wrong = heard.filter(([key, revision]) => told.get(key) !== revision);
   const lateMs = heard.map(([, revision, at]) => at - (acknowledgedAt.get(revision) ?? 0));
   return {
