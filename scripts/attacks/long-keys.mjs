@@ -4,6 +4,8 @@ import { connect } from 'quorate';
 
 const KEY_BYTES = 4_000;
 const CONNECT_MS = 30_000;
+/** The SDK retries a write that is refused with NO_SPACE for this long, so the full nodes stay under pressure. */
+const WRITE_MS = 10_000;
 const KEYS_AT_ONCE = 100;
 const WRITERS = 4;
 /** History is kept for a minute, including that of deleted keys. */
@@ -29,7 +31,8 @@ export const attack = {
           (_, at) => `${next + at}`.padStart(10, '0') + padding,
         );
         next += KEYS_AT_ONCE;
-        await db.txn({ do: keys.map((key) => ({ put: key, value: '' })) }).catch((error) => {
+        const puts = keys.map((key) => ({ put: key, value: '' }));
+        await db.txn({ do: puts }, { timeoutMs: WRITE_MS }).catch((error) => {
           if (error.code === 'NO_SPACE') full.abort();
         });
       }

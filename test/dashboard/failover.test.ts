@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, test, type TestContext } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, type TestContext } from 'vitest';
 import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
 import { connect } from '../../src/client/index.ts';
 import { lineFor, newToken } from '../../src/server/access/tokens.ts';
@@ -42,6 +42,7 @@ async function open(
   url: string,
 ): Promise<{ readonly page: Page; readonly complaints: string[] }> {
   const page = await browser.newPage();
+  onTestFinished(() => page.close());
   const complaints: string[] = [];
   page.on('pageerror', ({ message }) => complaints.push(message));
   page.on('console', (line) => {
