@@ -7,7 +7,7 @@ import { afterAll, onTestFailed } from 'vitest';
 import { Leftovers } from '../../scripts/support/leftovers.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 
-const MAIN = fileURLToPath(new URL('../../dist/bin/quorate.js', import.meta.url));
+export const MAIN = fileURLToPath(new URL('../../dist/bin/quorate.js', import.meta.url));
 
 /** Cleans up after tests that were ended by their timeout. */
 const leftovers = new Leftovers();

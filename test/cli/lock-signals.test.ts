@@ -1,10 +1,12 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { startCluster, type Cluster, type Database } from '../support/cluster.ts';
-import { Running } from './cli-process.ts';
+import { MAIN, Running } from './cli-process.ts';
 
 const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));
 const CTRL_C = '\u0003';
@@ -90,6 +92,16 @@ test('if the holder is killed, all processes of its command end too', async () =
     command.signal('SIGKILL');
     await gone(program);
     await gone(shell);
+  });
+});
+
+test('without a shell for the watchdog, a command that cannot be run is a usage error and frees the lock', async () => {
+  await withCluster(async (_, db, lock) => {
+    // In its own process group, because a defect once killed the holder's whole group here.
+    const options = { detached: true, stdio: 'ignore', env: { PATH: '/nowhere' } } as const;
+    const holder = spawn(process.execPath, [MAIN, ...lock, '--', ''], options);
+    expect(await once(holder, 'exit')).toEqual([2, null]);
+    expect(await isHeld(db)).toBe(false);
   });
 });
 

@@ -12,24 +12,29 @@ export interface Mark {
 
 /**
  * Reads a target for `kill` from standard input, a pipe from this process, and blocks until the pipe is closed. Then
- * kills the target, and the processes with the `Mark` in `$1` and `$2`, if one is given. In /proc/PID/stat, the session
- * is the fourth field after the name.
+ * kills the target, and the processes with the `Mark` in `$1` and `$2`, if one is given. The search is repeated until
+ * it finds none, because they can start others meanwhile. In /proc/PID/stat, the session is the fourth field after the
+ * name.
  */
 const SCRIPT = `
 read -r target
 read -r nothing
 kill -9 "$target"
 [ $# -gt 0 ] || exit
-session=$1
-for pid in $(grep -lsF "$2" /proc/[0-9]*/environ | cut -d / -f 3); do
-  set -- $(sed 's/.*) //' "/proc/$pid/stat")
-  [ "$4" = "$session" ] && kill -9 "$pid"
+session=$1 variable=$2
+found=yes
+while [ "$found" ]; do
+  found=
+  for pid in $(grep -lsF "$variable" /proc/[0-9]*/environ | cut -d / -f 3); do
+    set -- $(sed 's/.*) //' "/proc/$pid/stat")
+    [ "$4" = "$session" ] && kill -9 "$pid" && found=yes
+  done
 done`;
 
 export class Watchdog implements Disposable {
   readonly #shell: ChildProcess;
 
-  /** Starts the watchdog. Call it before the command starts, so that the command never runs without one. */
+  /** Starts the watchdog. Call it before the command starts, and `watch` right after that. */
   constructor(mark: Mark | null) {
     const args = mark === null ? [] : [String(mark.session), mark.variable];
     this.#shell = spawn('sh', ['-c', SCRIPT, 'watchdog', ...args], {
@@ -48,6 +53,7 @@ export class Watchdog implements Disposable {
 
   /** Stops the watchdog. Called after the command has ended. */
   [Symbol.dispose](): void {
-    this.#shell.kill('SIGKILL');
+    // If the shell could not be started, `kill` would signal process 0, which means this whole process group.
+    if (this.#shell.pid !== undefined) this.#shell.kill('SIGKILL');
   }
 }
