@@ -104,8 +104,8 @@ export class StateRestorer {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;
     invariant(scalars !== null, 'a state has scalars');
-    // The last replayed change must have the snapshot's revision. The exception is a snapshot whose history is fully
-    // compacted, so that there was nothing to replay, as in a cluster that was restored from a backup.
+    // Check that no history is missing: the replay must have reached the snapshot's revision. Skip the check if the
+    // snapshot has no history to replay, as is the case just after a cluster was restored from a backup.
     const isWithoutPast = this.#revision === EMPTY_STORE && scalars.floor >= scalars.revision;
     invariant(isWithoutPast || scalars.revision === this.#revision, 'history goes on to the present');
     for (const id of this.#endedLeases) leases.remove(id);

@@ -123,9 +123,11 @@ export interface StateMachine {
   readonly changes: ChangeLog;
 
   /**
-   * Frees at most `eventsMax` compacted history events, at about 0.1 µs each, and returns how many were freed. Events
-   * at position `before` or later are kept. The call also spends about the same time moving values out of mostly empty
-   * blocks. Call it when the node is idle; no reply or digest depends on it.
+   * Reclaims memory, without affecting any reply or digest. Call this method when the node is idle.
+   *
+   * - Frees at most `eventsMax` history events (key changes) that compaction has made unreadable, at about 0.1 µs each,
+   *   and returns how many were freed. Events at position `before` or later are kept.
+   * - Spends about as much time again on defragmenting the storage of values (rows/value-blocks.ts).
    */
   cleanUp(eventsMax: number, before?: ChangePlace): number;
 

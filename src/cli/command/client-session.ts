@@ -46,8 +46,7 @@ export function addClientFlags(command: Command): Command {
   addEndpointsFlag(command).addOption(
     flag(
       '--timeout <TIME>',
-      'how long to wait for the cluster, including connecting but not reading standard input. Applies to the ' +
-        'whole command, except for scan (each page), keep-alive (each renewal) and watch (only its start); ' +
+      'how long the command waits for the cluster, including connecting but not reading standard input; ' +
         `default ${DEFAULT_TIMEOUT_MS / 1_000}s`,
       duration,
     ),

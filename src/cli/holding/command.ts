@@ -80,15 +80,19 @@ function variables(kind: 'LOCK' | 'ELECTION'): string {
 }
 
 const ENDS =
-  'Stop signals are forwarded to the command and its child processes. Once all of them have exited, quorate ' +
-  "releases the lock and exits with the command's exit code (128 + N if signal N ended it). If the lock is lost " +
-  'because its lease was not renewed in time, they get SIGTERM, then SIGKILL after 5 s, and the exit code is 8.';
+  'Stop signals are forwarded to the command and its child processes. Once all these processes have exited, quorate ' +
+  "releases the lock and exits with the command's exit code (128 + N if signal N ended the command). If the lease " +
+  'is not renewed in time, the lock is lost: quorate sends the processes SIGTERM, then SIGKILL after 5 s, and exits ' +
+  'with code 8.';
 
 const TERMINALS = `
-The command runs in its own Unix session, unless standard input is a terminal. In that case it keeps the terminal. On
-Linux, quorate then finds the child processes by the variable QUORATE_PROCESS_GROUP; on other systems it signals and
-waits for only the command itself. Add < /dev/null to include child processes there too (except on Windows). Daemons
-that leave the session are not waited for.
+Which processes quorate signals and waits for depends on the system:
+  Linux        the command and its child processes
+  other Unix   the same, but only the command if standard input is a terminal; add < /dev/null to include the children
+  Windows      only the command
+If standard input is a terminal, the command can use the terminal, and on Linux quorate recognizes child processes by
+the variable QUORATE_PROCESS_GROUP. With any other input, the command runs in a new Unix session. quorate never waits
+for a daemon that starts a session of its own.
 `;
 
 const LOCK_EXAMPLES = `${TERMINALS}

@@ -114,7 +114,7 @@ export function addScan(parent: Command, run: RunWithSession): Command {
     .summary('list keys that begin with a prefix')
     .description(
       'List keys that begin with PREFIX, in byte order. Without PREFIX, list all keys except those that the nodes ' +
-        'write themselves (~backup/, ~drill/, ~failover/).',
+        'write themselves (~backup/, ~drill/, ~failover/). Keys are fetched in pages; --timeout applies to each page.',
     )
     .argument('[PREFIX]', '', utf8('prefix'), '')
     .addOption(

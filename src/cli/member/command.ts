@@ -6,7 +6,7 @@ import type { Io } from '../terminal/io.ts';
 const ABOUT = `
 A member is identified by its name (--id). A node whose data is lost, damaged or an older copy, or that has moved to
 another machine, rejoins automatically: start it as usual. Only a new or previously removed name needs member add.
-The other nodes keep their start options.
+When you add or remove a member, you need not change --peers on the other nodes.
 
 Examples:
   quorate member add n4        # on any machine, before or after starting n4; n4 votes once it has caught up

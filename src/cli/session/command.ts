@@ -11,7 +11,7 @@ export function addSession(parent: Command, run: RunWithSession): readonly Comma
     .summary('list and close the sessions of clients')
     .description(
       'Manage sessions. A client opens a session with its first write, so that each write takes effect at most once. ' +
-        'A caller can hold no more sessions than remain free, so a single caller gets at most half of the limit.',
+        'A caller can hold no more sessions than remain free, so a single caller gets half of the limit by default.',
     )
     .addHelpText('after', SESSION_EXAMPLES);
   return [

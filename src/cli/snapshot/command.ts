@@ -64,7 +64,8 @@ function addSave(parent: Command, io: Io, interruptible: RunInterruptible): void
     .addOption(
       flag(
         '--timeout <TIME>',
-        'try another node after this long without data (at least 3s while a node prepares the snapshot); default 5s',
+        'switch to another node if a node sends nothing for this long. For the download itself, values below 3s are ' +
+          'raised to 3s; default 5s',
         duration,
       ),
     )

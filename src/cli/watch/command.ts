@@ -11,7 +11,8 @@ export function addWatch(parent: Command, run: RunWithSession): Command {
     .summary('print changes as they happen')
     .description(
       'Print changes to a key, or to all keys with a prefix, until Ctrl-C (exit code 130). Prints one line per ' +
-        'change on a terminal, otherwise one line of JSON per revision. No change is missed when nodes fail.',
+        'change on a terminal, otherwise one line of JSON per revision. No change is missed when nodes fail. ' +
+        '--timeout applies only to starting the watch.',
     )
     .argument('[PREFIX]', 'watch the keys with this prefix; default: all keys', utf8('prefix'))
     .addOption(callFlag('--key <KEY>', 'watch only this key', utf8('key')))

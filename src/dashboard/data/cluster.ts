@@ -52,7 +52,7 @@ const COMMITS_KEPT = 16;
 export class Cluster {
   readonly #contacts = new Map<string, Contact>();
   readonly #commits: { readonly at: number; readonly index: number }[] = [];
-  /** The id of the node that served the page; null until that node has answered a status request. */
+  /** The id of the home node, which served the page; null until that node has answered a status request. */
   #home: string | null = null;
   #silence: Silence | null = null;
 
@@ -61,8 +61,8 @@ export class Cluster {
   }
 
   /**
-   * The reason why the page has not received any status yet from the node that served the page. It is non-null only
-   * between the first failed request and the first successful one.
+   * Why the dashboard has nothing to show yet: the way in which the last status request to the home node failed. The
+   * home node is the node that served the page. Null before any request has failed, and once a request has succeeded.
    */
   get silence(): Silence | null {
     return this.#silence;

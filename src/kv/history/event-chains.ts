@@ -22,14 +22,15 @@ export class EventChains implements EventListener {
   readonly #start: EventNumber;
   readonly #boundary: EventNumber;
   /**
-   * Links each history event to the next event of the same key. A key's last event links back to its first event. Both
-   * the array's indexes and its values are offsets from `#start`.
+   * Links each history event to the next event of the same key, and a key's last event back to the key's first event.
+   * Array positions and array values are both event numbers minus `#start`.
    */
   readonly #leadsTo: Uint32Array;
   /**
-   * Links each key's last indexed event to the key's next event, if one was appended after the index was created. The
-   * array is indexed by the old event's offset from `#start`. A value is the new event's offset from `#boundary`, plus
-   * one; 0 means that the key has not changed again.
+   * Lets `next` find changes that are made while the snapshot is written. If `old` is a key's last event before
+   * `#boundary`, and `later` is the key's next event, then:
+   *
+   *   #then[old - #start] = later - #boundary + 1      or 0 if the key has not changed again
    */
   readonly #then: Uint32Array;
 

@@ -19,7 +19,10 @@ export interface Page {
   before: Before | null;
 }
 
-/** The old records that the events of a page replaced or deleted, and the blocks that hold their values. */
+/**
+ * The record that each event of a page replaced or deleted. `rows` holds the records without their values. `blocks`
+ * holds, for each record, the number of the block that stores the value (rows/value-blocks.ts).
+ */
 export interface Before {
   readonly rows: DataView;
   readonly blocks: Uint32Array;
@@ -32,7 +35,10 @@ export const PREVIOUS = 8;
 export const FAR = 12;
 export const DIGEST = 16;
 export const EVENT_BYTES = 32;
-/** The largest distance between two events that can be stored; far more events than history ever holds. */
+/**
+ * An event points to an earlier event by storing how many events back it lies. This is the largest distance that fits
+ * in the 32-bit field. The history never holds nearly that many events.
+ */
 const AGO_MAX = 2 ** 32 - 1;
 
 /**

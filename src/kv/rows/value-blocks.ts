@@ -63,16 +63,19 @@ const NOT_COLD: ColdBlock = -1;
 const SHARED_PART = 1 / 4;
 /** If moving a block to disk fails for lack of space, retry after memory use has grown by this many blocks. */
 const BLOCKS_BETWEEN_TRIES = 64;
-/** Wasted space, in blocks, that defragmentation always tolerates. It keeps a small store from being defragmented. */
+/**
+ * Avoids defragmenting a small store. Defragmentation (moving live values out of mostly empty blocks) starts only when
+ * the wasted space exceeds the size of the live values by this many blocks.
+ */
 const BLOCKS_WASTED = 4;
 /**
- * Defragmentation pauses if it finds no value to move. It resumes once this fraction of the stored bytes has been
- * released.
+ * Avoids repeating a useless search. After a search that found no value to move, defragmentation pauses until more
+ * values have been released. Their size must add up to this fraction of the total size of all blocks.
  */
 const GONE_SINCE_IN_VAIN = 1 / 8;
 /**
- * A value on disk is moved back into memory on one out of this many single-key disk reads. Frequently read values
- * therefore soon end up in memory.
+ * Brings frequently read values back into memory. Of the single-key reads that go to disk, one in this many also moves
+ * its value into memory.
  */
 const ASKED_TO_COME_BACK = 8;
 

@@ -15,9 +15,9 @@ const PARTS_BITS = 8;
 const CELLS = 2;
 const PLACES_MIN = 8;
 const FREE = 0;
-/** A part of the hash table doubles its slots when its load factor exceeds this value. */
+/** Each of the table's 256 parts doubles in size when more than this fraction of its slots is in use. */
 const FULL = 0.6;
-/** A part of the hash table halves its slots when its load factor falls below this value. */
+/** Each of the table's 256 parts halves in size when less than this fraction of its slots is in use. */
 const SPARSE = 0.15;
 
 /** The highest number that the hash table can store for a key. */

@@ -55,9 +55,9 @@ export function onArriving(core: Core, peer: MemberId, now: Millis): void {
   const progress = core.role.peers.get(peer);
   if (progress === undefined || progress.hasForgotten) return;
   progress.contactAt = now;
-  // A leader steps down if replication makes no progress for too long. A slow transfer of a large message should not
-  // cause that, so it counts as progress while the peer's replies are overdue. If the peer replies on time, the
-  // connection is not what delays replication.
+  // Keep a slow transfer from making the leader step down for lack of replication progress: count the transfer as
+  // progress. Do so only if the peer has not replied for an election timeout. If replies still arrive, the transfer
+  // is not blocking the connection, so a stall has another cause.
   const isHeldUp = now - progress.heardAt >= core.options.electionTimeoutMaxMs;
   if (progress.inFlight > 0 && isHeldUp) core.role.progressAt = now;
 }

@@ -1,6 +1,6 @@
 /**
  * Detects that a node runs on an older copy of its data directory. The copy is internally consistent, so only peers can
- * notice. Every node remembers how many durable writes each of the others has reported:
+ * notice. Each node reports how many disk writes its log has completed (its write count), and the peers remember that:
  *
  *   on connecting, and twice a second  ─ durableWrites 812 ─►   the peer remembers 812, and stores it periodically
  *   the node starts on an older copy   ─ durableWrites 790 ─►   the peer ignores the node's votes and acknowledgements
@@ -36,7 +36,8 @@ export interface WriteCountsOptions {
   readonly save: (remembered: RememberedWrites) => Promise<void>;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   /**
-   * Called when a peer remembers more writes of this node than the data directory has: the directory is an older copy.
+   * Called when this node's data directory turns out to be an older copy. This node once reported `remembered` disk
+   * writes to the peer `by`, but the log in the directory had counted fewer disk writes when it was opened.
    */
   readonly isOlderCopy: (by: MemberId, remembered: number) => void;
   readonly failed: (error: unknown) => void;
@@ -52,7 +53,7 @@ export class WriteCounts {
   #writesFound = 0;
   readonly #told = new Set<MemberId>();
   /**
-   * Peers that have reported fewer durable writes than before, and so have lost data. Their Raft messages are dropped.
+   * Peers that have reported fewer disk writes than before, and so have lost data. Their Raft messages are dropped.
    */
   readonly #forgetful = new Set<MemberId>();
   #isSaved = true;

@@ -17,8 +17,8 @@ export const AUDIT_FILE: Setting<string> = {
   kind: kinds.file,
   group: 'security',
   about:
-    'File for the audit trail: administrative actions and refused requests, each with its caller. The node appends to it, ' +
-    'and creates it again after it was moved.',
+    'File for the audit trail: administrative actions and refused requests, each with the client’s identity. ' +
+    'The node appends to the file, and creates a new one if the file is moved away.',
   fallback: { type: 'derived', from: 'none: the audit trail is in the log, at level info' },
 };
 
@@ -27,6 +27,7 @@ export const AUDIT_WRITES: Setting<readonly string[]> = {
   kind: kinds.listOf(keys, 'KEYS,…'),
   group: 'security',
   about:
-    'Keys whose writes are in the audit trail, too, such as config/*. None by default: each write would be a line.',
+    'Also record writes to these keys in the audit trail. Give keys or prefixes, such as config/*. By default no ' +
+    'keys are listed, because every recorded write adds a line to the trail.',
   fallback: { type: 'value', value: [] },
 };

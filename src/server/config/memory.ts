@@ -19,18 +19,23 @@ export const MEMORY_BUDGET_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', 0, 1_024 * GIB),
   group: 'limits',
   about:
-    'Memory for current and earlier values. Above it, the oldest ones move to a scratch file under data. Keys stay ' +
-    'in memory, about 250 bytes each. 0: all values stay in memory.',
+    'Memory limit for current and earlier values. Above the limit, the oldest values move to a scratch file in the ' +
+    '--data folder. Keys always stay in memory, about 250 bytes each. 0 keeps all values in memory.',
   fallback: {
     type: 'derived',
-    from: 'half of the memory of this machine or container above 896 MiB, from 64 MiB to 1 GiB; less below 352 MiB',
+    from: '64 MiB on a machine or container with 1 GiB of memory, 576 MiB with 2 GiB, 1 GiB with 3 GiB or more',
   },
 };
 
 /**
- * Returns the default memory budget for values: half of the memory above 896 MiB, and at most 1 GiB. The other half is
- * for keys and the page cache. The 896 MiB are overhead: in a 1 GiB container, a node that was busy with large values
- * used up to 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet (docs/limits.md).
+ * Returns the default memory budget for values:
+ *
+ *   memory of the machine or container   256 MiB   1 GiB    2 GiB     3 GiB or more
+ *   budget                               40 MiB    64 MiB   576 MiB   1 GiB
+ *
+ * The first 896 MiB are set aside for overhead. In a 1 GiB container, a node that was busy with large values used up to
+ * 900 MiB besides the values, mostly memory that V8 and LevelDB had not released yet (docs/limits.md). Values get half
+ * of the rest; the other half is for keys and the page cache.
  */
 export function memoryBudgetFor(memoryBytes: number): number {
   return Math.min(GIB, Math.max(sharesOf(memoryBytes).valuesMin, Math.floor((memoryBytes - 896 * MIB) / 2)));
@@ -41,11 +46,11 @@ export const CLIENT_MEMORY_BYTES: Setting<number> = {
   kind: kinds.integer('bytes', MIB, 1_024 * GIB),
   group: 'limits',
   about:
-    'Memory for the data of clients: answers that they have not read, incomplete requests, and ' +
-    'watches. Above it, the slowest clients are disconnected and new watches are refused.',
+    'Memory limit for watches, partly received requests, and answers that clients have not read yet. ' +
+    'Above the limit, the slowest clients are disconnected and new watches are refused.',
   fallback: {
     type: 'derived',
-    from: 'a fifth of the memory of this machine or container, up to 768 MiB; less below 480 MiB',
+    from: '204 MiB on a machine or container with 1 GiB of memory, 409 MiB with 2 GiB, 768 MiB with 4 GiB or more',
   },
 };
 

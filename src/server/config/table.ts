@@ -72,8 +72,9 @@ export const PEER: Setting<HostPort> = {
   kind: kinds.address,
   group: 'listening',
   about:
-    'Address to listen on for other nodes. Set it if this node’s address in peers is not local, as behind NAT.',
-  fallback: { type: 'derived', from: 'this node’s address in peers' },
+    'Address to listen on for other nodes. Needed if this machine cannot listen on the address that --peers gives ' +
+    'for this node, for example behind NAT.',
+  fallback: { type: 'derived', from: 'this node’s address in --peers' },
 };
 
 export const ADVERTISE: Setting<HostPort> = {
@@ -81,7 +82,10 @@ export const ADVERTISE: Setting<HostPort> = {
   kind: kinds.address,
   group: 'listening',
   about: 'Address that clients use to connect to this node.',
-  fallback: { type: 'derived', from: 'client, or the host in peers if client is a wildcard address' },
+  fallback: {
+    type: 'derived',
+    from: 'the --client address; a wildcard host such as 0.0.0.0 is replaced by this node’s host in --peers',
+  },
 };
 
 export const INSECURE: Setting<boolean> = {
@@ -145,8 +149,9 @@ export const ELECTION_TIMEOUT_MAX_MS: Setting<number> = {
   kind: kinds.integer('ms', 100, 120_000),
   group: 'timing',
   about:
-    'Upper bound of the random election timeout. Up to tripled if packets are often lost. By default twice the minimum, so that ' +
-    'two nodes rarely stand for election at the same time.',
+    'Upper bound of the random election timeout. By default twice the lower bound, so that two nodes rarely stand ' +
+    'for election at the same time. A follower that often misses heartbeats automatically waits up to three times ' +
+    'as long.',
   fallback: { type: 'value', value: 600 },
 };
 
@@ -203,9 +208,10 @@ export const CALLER_WEIGHTS: Setting<CallerWeights> = {
   kind: callerWeights,
   group: 'limits',
   about:
-    'Weights of callers that represent many clients, such as a fleet with one access token. With token:fleet=10, ' +
-    'that caller gets ten shares of the limits; others get one. For sessions, leases and fences, the leader’s ' +
-    'setting applies.',
+    'Raise the quotas of a caller that many clients use. A caller is a client identity: cert:NAME, token:NAME or ' +
+    'address:IP. With token:fleet=10, the clients with the access token fleet may together use as much of the ' +
+    'node’s capacity as ten other callers. For the quotas of sessions, leases and fences, the leader’s setting ' +
+    'applies.',
   fallback: { type: 'value', value: new Map() },
 };
 
@@ -234,8 +240,8 @@ export const HISTORY_KEPT_REVISIONS: Setting<number> = {
   kind: kinds.integer('count', 1, 1_000_000_000),
   group: 'history',
   about:
-    'Maximum number of revisions that remain readable, even within historyKeptMs. The values of each are stored. ' +
-    'The leader’s setting applies.',
+    'Maximum number of revisions that remain readable. Limits the space that old values take: beyond this number, ' +
+    'the oldest revisions are discarded even if --history-kept-ms has not passed. The leader’s setting applies.',
   fallback: { type: 'value', value: DEFAULT_HISTORY.keptRevisions },
 };
 

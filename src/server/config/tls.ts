@@ -8,8 +8,10 @@ export const TLS: Setting<string> = {
   kind: kinds.folder,
   group: 'security',
   about:
-    `Folder with ${TLS_FILES.cert} (its common name is the id), ${TLS_FILES.key} and ${TLS_FILES.ca}; quorate certs makes it. ` +
-    `Both ports then use TLS and accept certificates of that CA that are not in ${TLS_FILES.revoked}. Reloaded when it changes.`,
+    'Use TLS on the client and peer ports, with the files in this folder (quorate certs creates them): ' +
+    `${TLS_FILES.cert}, ${TLS_FILES.key} and ${TLS_FILES.ca}. The common name in ${TLS_FILES.cert} must equal --id. ` +
+    `The node accepts certificates signed by ${TLS_FILES.ca}, except those listed in ${TLS_FILES.revoked}. ` +
+    'Changed files are reloaded.',
   fallback: { type: 'derived', from: 'none: no encryption' },
 };
 

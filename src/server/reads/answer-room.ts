@@ -27,11 +27,11 @@ const COUNTED_BYTES = 1024;
 
 export class AnswerRoom {
   readonly #turn = new TurnBytes({ all: 8 * MIB, each: MIB });
-  /** The waiting reads of clients that have not been served since they began to wait. */
+  /** Queued reads of clients that still wait for their first answer. These clients take turns with `#others`. */
   readonly #newcomers: ReadQueues;
-  /** The waiting reads of clients that have been served at least once since they began to wait. */
+  /** Queued reads of clients that already got some answers, and now wait for another turn. */
   readonly #others: ReadQueues;
-  /** The waiting reads of slow clients, whose connections do not drain the answers already sent (backpressure). */
+  /** Queued reads of slow clients: clients that have not yet consumed the answers already sent (backpressure). */
   readonly #slow = new Map<ConnectionId, WaitingList<ReadRequest>>();
   readonly #memory: AnswerMemory;
   /** True if all waiting reads are blocked by the memory limit for answers. `lookAgain` resets it. */

@@ -1,7 +1,10 @@
 /**
- * Tracks the applied changes that up-to-date watches have not been sent yet. Each change is examined once for all
- * watches, normally in the event-loop turn that applies it. A large revision takes several turns, and later changes
- * wait.
+ * Tracks which new key changes must still be sent to the up-to-date watches: the watches that have finished reading
+ * older history and now wait for new changes. These watches share one position in history, so the node checks only once
+ * for each change whether its key is watched.
+ *
+ * A change is normally examined and sent in the event-loop turn that applies it. A revision with many changes takes
+ * several turns, and later revisions wait until it has been sent:
  *
  *   ──── sent ────│──── examined, not sent ────│──── rest of the same revision ────│ later revisions │ end
  */

@@ -21,10 +21,11 @@ export class ConnectionLimit {
   readonly #byNetwork = new Map<string, Set<Socket>>();
 
   /**
-   * `max` is the connection limit. `sureMs` is a grace period for new connections. During its grace period, a
-   * connection is evicted only if the arriving connection comes from a remote network with fewer connections. Without
-   * the grace period, hundreds of clients that connect at once would keep aborting each other's handshakes, and none
-   * would succeed.
+   * `max` is the connection limit. `sureMs` gives each connection time to finish its handshake. Without that time,
+   * hundreds of clients that connect at once would keep evicting each other, and none would succeed.
+   *
+   * If the connection to evict is younger than `sureMs`, the new connection is refused instead. This protection applies
+   * only if the new connection's network has as many connections as any other, so one network cannot lock out the rest.
    */
   constructor(max: number, clock: Pick<Clock, 'now'>, sureMs: number) {
     this.#max = max;

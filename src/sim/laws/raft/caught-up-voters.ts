@@ -19,9 +19,9 @@ import type { ShadowLogs } from '../model/shadow-logs.ts';
 const LAG_MS = 2_000;
 const SAMPLE_MS = 100;
 /**
- * A gap between two event-loop iterations of a node adds at most this much to the node's running time (`awakeMs`). A
- * longer gap means that the process was paused. A paused leader cannot check its learners, so the pause must not count
- * towards a learner's lag.
+ * Keeps process pauses from counting towards `LAG_MS`, because a paused leader cannot check its learners. If more than
+ * `GAP_MS` passes between two event-loop iterations, the node is taken to have been paused, and its running time
+ * (`awakeMs`) grows by only `GAP_MS`.
  */
 const GAP_MS = 100;
 

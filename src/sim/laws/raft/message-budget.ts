@@ -22,8 +22,8 @@ export interface MessageBudgetOptions {
   /** The number of nodes that may join the cluster in addition to its initial nodes. @default 0 */
   readonly others?: number;
   /**
-   * Limits how much unused message budget can accumulate. The budget is refilled at a fixed rate, and holds at most the
-   * refill of this many milliseconds.
+   * Keeps a long quiet period from hiding a later flood: the nodes can save up unused messages for at most this many
+   * milliseconds. If 240 messages a second are allowed, a window of 2,000 ms caps the budget at 480 messages.
    * @default 2_000
    */
   readonly windowMs?: number;

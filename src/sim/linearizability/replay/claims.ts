@@ -146,10 +146,13 @@ function refuteQuiet(
 }
 
 /**
- * Matches the log's remaining requests with writes whose outcome is unknown. The requests are matched in log order. If
- * several writes have the same content as a request, the write that was called first is chosen. This greedy choice is
- * safe, because an earlier call fits every position that a later call fits. A request without a match is a violation,
- * unless it came from a node rather than a client, such as a compaction by the leader.
+ * Checks that a client sent each request in the log that no acknowledged write accounts for. Such a request must match
+ * a write whose outcome the client never learned. Otherwise it is a violation, unless a node made the request itself,
+ * as the leader does for a compaction.
+ *
+ * Requests are matched in log order. Among identical writes, the one that started first is chosen. That choice never
+ * causes a false violation: a write only has to come after the operations that finished before it started, so the
+ * earliest write is allowed at every log position at which a later one is.
  */
 export function claimUnknown(
   history: History,
