@@ -14,12 +14,12 @@ const KEPT_MS = 30 * 24 * 3_600_000;
 /** Each folder has what that version wrote (scripts/record-version.mjs). */
 const VERSIONS = (await readdir(import.meta.dirname)).filter((name) => /^\d+\.\d+$/u.test(name));
 
-describe.each(VERSIONS)('what version %s wrote', (version) => {
+describe.each(VERSIONS)('the files recorded from version %s', (version) => {
   const at = (name: string): string => path.join(import.meta.dirname, version, name);
   const json = async (name: string): Promise<Record<string, unknown>> =>
     JSON.parse(await readFile(at(name), 'utf8'));
 
-  test('as a data directory opens, with everything that a client read then', async () => {
+  test('include a data directory that this version opens with the same contents', async () => {
     const args = ['--history-kept-ms', String(KEPT_MS)];
     await using cluster = await planCluster({ nodes: 1, name: 'kept', args });
     const [n1] = cluster.nodes;
@@ -36,7 +36,7 @@ describe.each(VERSIONS)('what version %s wrote', (version) => {
     await db.put('text', 'fourth', { ifVersion: 3 });
   });
 
-  test('as a backup becomes a new cluster with the same entries', async () => {
+  test('include a backup that this version restores to a new cluster with the same entries', async () => {
     await using cluster = await planCluster({ nodes: 1, name: 'restored' });
     const { folder, peers } = cluster.local;
     const output = path.join(folder, 'restored');
@@ -49,11 +49,11 @@ describe.each(VERSIONS)('what version %s wrote', (version) => {
     expect(entries).toEqual((await json('contents.json'))['entries']);
   });
 
-  test('as messages and operations is understood', async () => {
+  test('include messages and operations that this version can decode', async () => {
     const formats = new Map([...FRAMES, ...OPERATION_FORMATS].map((format) => [format.title, format]));
     for (const [title, hex] of Object.entries(await json('messages.json'))) {
       const format = formats.get(title);
-      if (format !== undefined) expect(format.decode(Buffer.from(String(hex), 'hex')), title).toBeDefined();
+      expect(format?.decode(Buffer.from(String(hex), 'hex')), title).toBeDefined();
     }
   });
 });

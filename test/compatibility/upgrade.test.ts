@@ -30,7 +30,7 @@ afterAll(async () => {
 });
 
 test(
-  'a rolling upgrade and a way back, with the leader killed in the middle, cost no failed call',
+  'no client call fails during a partial upgrade, a rollback and a full upgrade, even if the leader is killed',
   async () => {
     await using cluster = await startCluster({ nodes: 3 });
     const writer = new SteadyWriter(await cluster.connect());
@@ -95,7 +95,7 @@ test(
   TIMEOUT_MS,
 );
 
-test('the package of each released version is kept', () => {
+test('the package file of every released version exists', () => {
   expect(RELEASED.filter((version) => !existsSync(packageOf(version)))).toEqual([]);
 });
 

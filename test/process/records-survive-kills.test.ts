@@ -87,8 +87,11 @@ async function verify(
   // On a busy machine a leader can be lost meanwhile. The next leader stores a record of that failover, which is the
   // only change that is allowed.
   let added = 0;
-  for await (const { modRevision } of db.scan({ prefix: FAILOVERS_PREFIX })) {
-    if (modRevision > before.revision && modRevision <= after.revision) added += 1;
+  for await (const record of db.scan({ prefix: FAILOVERS_PREFIX })) {
+    if (record.modRevision <= before.revision || record.modRevision > after.revision) continue;
+    const { fromTerm }: { fromTerm: number } = JSON.parse(record.text());
+    expect(fromTerm, 'the restart of all nodes is not a failover').toBeGreaterThan(before.term);
+    added += 1;
   }
   expect(after).toMatchObject({
     revision: before.revision + added,

@@ -79,7 +79,7 @@ class Line {
   }
 }
 
-test('contenders come, give up and die: the first in the queue has the lock, and in the end nothing is left in the store', async () => {
+test('while clients request a lock, give up and die, the first in the queue holds it, and no keys remain at the end', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 25 }), async (steps) => {
       await using store = await StoreNode.start();

@@ -20,7 +20,7 @@ const step = fc.record({
   chosen: fc.option(fc.maxSafeNat(), { freq: 12 }),
 });
 
-test('a passing map returns the same as a Map after any operations, and iterates in numerical order', () => {
+test('a SequenceMap returns the same as a Map after any operations, and iterates in numerical order', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 2_000, size: 'max' }), (steps) => {
       const map = new SequenceMap<Item>();
@@ -48,7 +48,7 @@ test('a passing map returns the same as a Map after any operations, and iterates
   );
 });
 
-test('a passing map can be used normally after it was cleared', () => {
+test('a SequenceMap can be used normally after it was cleared', () => {
   const map = new SequenceMap<Item>();
   for (let number = 0; number < 100; number += 1) map.set(8 * number, { step: number });
   map.clear();

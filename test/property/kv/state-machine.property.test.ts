@@ -44,7 +44,7 @@ function scanned(
   return result;
 }
 
-test('any history gives the same replies, records and digest as an array of records', () => {
+test('any operations give the same replies, records and digest as a simple array-based model', () => {
   fc.assert(
     fc.property(anyHistory, (entries) => {
       const machine = createStateMachine();
@@ -97,7 +97,7 @@ test('every read, with all options and page sizes, returns the same as filtering
   );
 });
 
-test('single keys are found, one at a time and many at once', () => {
+test('a get of any list of keys returns the same records as the model, regardless of the page limits', () => {
   fc.assert(
     fc.property(filled, fc.array(anyKey, { maxLength: 20 }), ({ machine, model }, keys) => {
       const result = machine.query({ type: 'get', keys }, { pageRecordsMax: 1, pageBytesMax: 1 });

@@ -36,7 +36,7 @@ test('a transaction creates one revision or none, and a failed one changes nothi
   );
 });
 
-test('a read-only transaction returns the same as a query and through the log', () => {
+test('a read-only transaction gives the same result whether it runs as a query or through the log', () => {
   fc.assert(
     fc.property(anyHistory, anyReadTxn, (before, txn) => {
       const machine = createStateMachine();
@@ -59,7 +59,7 @@ function takesTicket(step: TxnStep): boolean {
   return step.type === 'put' && step.ticket === true;
 }
 
-test('a transaction that passes the check before the log never writes a key twice', () => {
+test('a transaction that passes validation never fails with DUPLICATE_KEY when it is applied', () => {
   let passed = 0;
   fc.assert(
     fc.property(anyHistory, anyTxn, (before, txn) => {

@@ -41,7 +41,7 @@ function longer(turn: Turn): readonly Turn[] {
   }));
 }
 
-test('the number of steps in which an entry is applied has no visible effect, whenever a query interrupts them', () => {
+test('applying an entry in steps, with queries in between, gives the same results as applying it at once', () => {
   let unfinished = 0;
   const steps = fc.array(fc.record({ steps: fc.nat({ max: 12 }), look: fc.nat({ max: 2 * looks.length }) }), {
     minLength: 1,

@@ -18,7 +18,7 @@ describe.each([3, 5])(
       expectMuch(summaries);
     });
 
-    test('satisfy them also while nodes compact their logs at any time and install the snapshots of others', {
+    test('satisfy all invariants of Raft while they compact their logs at any time and install snapshots', {
       timeout: 3_600_000,
     }, () => {
       const summaries: Summary[] = [];

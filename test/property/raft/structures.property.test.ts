@@ -18,7 +18,7 @@ const logChange = fc.oneof(
   fc.record({ compact: fc.integer({ min: 1, max: 12 }) }),
 );
 
-test('term runs return the same as a list of terms after any appends, truncations and compactions', () => {
+test('run-length encoded terms match a plain list of terms after any appends, truncations and compactions', () => {
   fc.assert(
     fc.property(fc.array(logChange, { maxLength: 12 }), (changes) => {
       const list: number[] = [];
@@ -191,7 +191,7 @@ test('a tail releases the memory of evicted entries', () => {
   expect(tail.slice(tail.first, 10_000, Infinity)).toHaveLength(10);
 });
 
-test('a window admits messages up to its limits and at least one, and matched entries free their space', () => {
+test('the in-flight window is full at its limits but always admits one message, and acknowledgements free it', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 4 }),
@@ -219,7 +219,7 @@ test('a window admits messages up to its limits and at least one, and matched en
   );
 });
 
-test('progress never falls below the matched index, and stale refusals have no effect', () => {
+test('the next index of a follower stays above its match index, and only outdated rejections count as stale', () => {
   const event = fc.oneof(
     fc.record({ sent: fc.integer({ min: 0, max: 5 }) }),
     fc.record({ accepted: fc.integer({ min: 0, max: 40 }) }),

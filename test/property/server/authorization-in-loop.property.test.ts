@@ -176,7 +176,7 @@ function putOnBoth(nodes: readonly Node[], form: Form, keys: readonly [Bytes, By
   });
 }
 
-test('no message to a caller depends on hidden keys, and it changes only the keys that it may write', () => {
+test('a caller receives nothing that depends on keys it may not read, and changes only keys it may write', () => {
   const anyKeys = fc.tuple(anyStoredKey, anyStoredKey);
   const seen = new Set<string>();
   fc.assert(

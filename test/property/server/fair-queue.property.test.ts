@@ -177,7 +177,7 @@ test.each([
   },
 );
 
-test('a long queue without cancelled requests also returns the same items as the simple one', () => {
+test('a long queue without cancelled requests returns the same items as a simple reference queue', () => {
   const step = fc.oneof({ weight: 2, arbitrary: push }, { weight: 1, arbitrary: take });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 120, size: 'max' }), (history) => {

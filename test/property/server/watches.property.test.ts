@@ -200,7 +200,7 @@ function play(steps: readonly Step[]): void {
   for (const watcher of watchers) watcher.end();
 }
 
-test('each watch receives every change of its range once, in order and by revision, and no progress beyond that', () => {
+test('each watch receives every change in its range once and in order, and progress never runs ahead of the changes', () => {
   const steps = fc.array(anyStep, { minLength: 5, maxLength: 60, size: 'max' });
   const property = fc.property(steps, fc.constantFrom(...paces), (each, pace) => {
     costs.pace = pace;

@@ -80,7 +80,7 @@ function saysSo({ running }: SimulatedNode): boolean {
 
 describe.each([1, 2])('seed %i', (seed) => {
   test.each(['follower', 'leader'])(
-    'a node with a wrong %s stops serving, gets a new state, and works normally again',
+    'a %s with a corrupted state stops serving, gets a new state, and works normally again',
     async (who) => {
       const cluster = await workingCluster(seed, 3);
       const wrong = cluster.nodes.find(({ isLeader }) => isLeader === (who === 'leader'));
@@ -117,7 +117,7 @@ describe.each([1, 2])('seed %i', (seed) => {
     expect(others.every(serves)).toBe(true);
   });
 
-  test('if one of two remaining nodes has a wrong state, neither is repaired and both report it', async () => {
+  test('if only two nodes are up and their states differ, both report it, and the repair waits for the third node', async () => {
     const cluster = await workingCluster(seed, 3);
     const away = cluster.nodes.find(({ isLeader }) => !isLeader);
     away?.crash('power cut');

@@ -25,7 +25,7 @@ async function rescued(folder: string): Promise<string> {
 }
 
 for (const [name, damages] of Object.entries(DAMAGES)) {
-  test(`${name}: the last copy of a cluster returns all data of its node or is refused, and stays unchanged`, async () => {
+  test(`${name}: recovery from the last surviving directory returns all its data or is refused, and changes no byte`, async () => {
     const folder = await survivor();
     const whole = await rescued(folder);
     expect(whole).toMatch(new RegExp(`^${LAST} .*, 0 committed$`));

@@ -46,7 +46,7 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
       );
     });
 
-    it('the same applies to two frames that are joined at any position', () => {
+    it('a frame spliced from two frames is refused, or decodes to messages that are unchanged by encoding and decoding', () => {
       const frame = fc
         .array(message, { minLength: 1, maxLength: 3 })
         .map((messages) => [...encode(messages)]);

@@ -29,7 +29,7 @@ describe('an operation', () => {
     );
   });
 
-  it('is refused if it is damaged, or is another operation with exactly these bytes', () => {
+  it('with damaged bytes is refused, or decodes to an operation that encodes to exactly those bytes', () => {
     fc.assert(
       fc.property(operation, damages, (op, list) => {
         const bytes = damaged(encodeOperation(op), list);
@@ -52,7 +52,7 @@ describe('entries', () => {
     );
   });
 
-  it('are refused if they are damaged, or are others with exactly these bytes', () => {
+  it('with damaged bytes are refused, or decode to entries that encode to exactly those bytes', () => {
     fc.assert(
       fc.property(entries, damages, (list, harm) => {
         const bytes = damaged(encodeEntries(list), harm);
@@ -76,7 +76,7 @@ describe('an envelope', () => {
   });
   const requests = fc.array(fc.tuple(head, operation), { maxLength: 5 });
 
-  it('returns its stamp and its requests, and is no longer than predicted', () => {
+  it('keeps its cluster time and requests through encoding and decoding, and is no longer than predicted', () => {
     fc.assert(
       fc.property(fc.maxSafeNat(), requests, (clusterTimeMs, list) => {
         const encoded = list.map(([rest, op]) => ({ ...rest, operation: encodeOperation(op) }));

@@ -32,7 +32,7 @@ it('the rows of a snapshot are unchanged by encoding and decoding, wherever the 
   );
 });
 
-it('chunks of any size together are the stream, and all but the last one are full', () => {
+it('a snapshot stream that is cut into chunks of any size joins to the same bytes, and only the last chunk is short', () => {
   fc.assert(
     fc.property(stateRows, fc.integer({ min: 1, max: 300 }), (rows, chunkBytes) => {
       const chunks = stateChunks(rows, chunkBytes);
@@ -67,7 +67,7 @@ it('a damaged stream is refused as corrupt or as another format, or its rows are
   expect(codes).toEqual(new Set([null, 'CORRUPT', 'FORMAT_UNSUPPORTED']));
 });
 
-it('the same applies to arbitrary bytes', () => {
+it('arbitrary bytes are refused as corrupt or as another format, or decode to valid rows', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), cuts, (bytes, lengths) => {
       // Begins with the format, a length of two bytes and a kind, so that not all streams fail at the format.

@@ -29,7 +29,7 @@ test('access check prints what each caller may do', async () => {
   ]);
 });
 
-test('a mistake is reported with its position', async () => {
+test('access check reports a mistake in the rules with its file, line and column', async () => {
   const wrong = path.join(folder, 'wrong');
   await writeFile(wrong, 'cert:app read x\ncert:app raed y\n');
   const [code, said] = await answer('check', wrong);
@@ -45,11 +45,11 @@ test.each([
   ['token:ci write config/x', 1, 'no\n'],
   ['cert:ci read builds/7', 1, 'no\n'],
   ['cert:ops snapshot', 0, 'yes\n'],
-])('access can %s', async (question, code, said) => {
+])('"access can %s" answers yes or no as the rules say', async (question, code, said) => {
   expect(await answer('can', ...question.split(' '), '--access-rules', file)).toEqual([code, said]);
 });
 
-test('access can gives the reason', async () => {
+test('"access can" with JSON output gives the reason for its answer and the lines of the rules', async () => {
   const asked = ['can', 'token:ci', 'write', 'my key', '--access-rules', file, '--output', 'json'];
   const [, said] = await answer(...asked);
   expect(JSON.parse(said)).toEqual({
@@ -59,7 +59,7 @@ test('access can gives the reason', async () => {
   });
 });
 
-test('access can requires a caller and rules', async () => {
+test('"access can" is a usage error without a valid caller or without --access-rules', async () => {
   expect(await answer('can', 'ci', 'observe', '--access-rules', file)).toEqual([
     2,
     expect.stringContaining('"ci"'),

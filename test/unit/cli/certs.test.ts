@@ -86,7 +86,7 @@ test('a CA that cannot sign is refused with the reason, and no file is created',
   await expect(readFile(`${strange}/n1/tls.crt`)).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
-test('certificates end together with a CA that expires within a day', async () => {
+test('certificates that are signed by a CA that expires within a day expire at the same time as the CA', async () => {
   const { authority } = new TestAuthority([], 3_600_000);
   const output = await withAuthority('ending', authority);
   await certs(output, ...PEERS);
@@ -95,14 +95,14 @@ test('certificates end together with a CA that expires within a day', async () =
   expect(new X509Certificate(cert).validTo).toBe(new X509Certificate(authority.cert).validTo);
 });
 
-test('while a CA is being replaced, all certificates trust both', async () => {
+test('if the CA file contains an old and a new CA, the folder of a node trusts both', async () => {
   const both = `${P384_AUTHORITY.cert}${RSA_AUTHORITY.cert}`;
   const output = await withAuthority('both', { cert: both, key: RSA_AUTHORITY.key });
   await certs(output, ...PEERS);
   expect((await keysIn(`${output}/n1`)).ca).toBe(both);
 });
 
-test('a client refuses the folder of a node, and a node that of a client', async () => {
+test('a client certificate is not written into the folder of a node, nor a node certificate into that of a client', async () => {
   const output = path.join(folder, 'roles');
   await certs(output, ...PEERS);
   const before = await keysIn(`${output}/n1`);

@@ -106,7 +106,7 @@ describe('the status of a cluster', () => {
     );
   });
 
-  test('shows a node id that two processes use alternately', () => {
+  test('is not healthy while two processes run with the same node id', () => {
     expect(unhealthy(report({ contested: ['n3'] }, { contested: ['n3'] }))).toBe(
       'two processes run as n3: stop one of them',
     );
@@ -133,7 +133,7 @@ describe('the status of a cluster', () => {
     expect(unhealthy(heard(['n1', 'n2', 'n3'], ['a:1']))).toBeNull();
   });
 
-  test('is not affected by a missing learner, and does not show it as dead', async () => {
+  test('stays healthy while a learner is unreachable, and does not show the learner as dead', async () => {
     const members = ['n1', 'n2', 'n3', 'n4'].map((id) => ({
       id,
       client: `at-${id}:1`,
@@ -158,7 +158,7 @@ describe('the status of a cluster', () => {
     expect(unhealthy(report({}, { leader: 'n2' }))).toBe('n1 leads, but n2 follows n2');
   });
 
-  test('explains to waiting writers why they have to wait', () => {
+  test('says why writes are refused: a full disk or no leader', () => {
     expect(refusesWrites(report({}, { leader: null }))).toBeNull();
     const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, refusesGrowth: true };
     expect(refusesWrites(report(full))).toContain('n1 (2 MiB left); writes that grow the store are refused');
@@ -186,7 +186,7 @@ describe('the status of a cluster', () => {
     expect((await table(200, report()))[0]).toContain('COMMIT  APPLIED  REVISION  KEYS  VALUES');
   });
 
-  test('is not healthy while two states differ and no majority decides which one is correct', () => {
+  test('is not healthy while nodes have different states at one index and no state has a majority', () => {
     const undecided = 'the nodes have different states at index 7 (n1, n2), and none has a majority';
     expect(unhealthy(report({ integrity: { undecided, damaged: [] } }))).toBe(`CORRUPT: ${undecided}`);
   });

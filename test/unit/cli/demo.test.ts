@@ -29,16 +29,19 @@ describe('a line in the shell', () => {
     ['put a b\\ c', ['put', 'a', 'b c']],
     ['put a"b"\'c\' d', ['put', 'abc', 'd']],
     ['\tget\ta\t', ['get', 'a']],
-  ])('%j', (line, words) => {
+  ])('%j is split into the expected words', (line, words) => {
     expect(splitWords(line)).toEqual(words);
   });
 
-  test.each(["put a 'b", 'put a "b', 'put a "b\\"'])('%j lacks its closing quote', (line) => {
-    expect(() => splitWords(line)).toThrow(/is not closed/);
-  });
+  test.each(["put a 'b", 'put a "b', 'put a "b\\"'])(
+    '%j is refused for its missing closing quote',
+    (line) => {
+      expect(() => splitWords(line)).toThrow(/is not closed/);
+    },
+  );
 });
 
-test('the shell completes every command, and the help of demo lists it', async () => {
+test('the demo shell knows every key command, and demo --help lists all commands of the shell', async () => {
   const program = new Command();
   addKeyCommands(program, async () => {});
   expect(SHELL_COMMANDS).toEqual(expect.arrayContaining(program.commands.map((each) => each.name())));
@@ -49,7 +52,7 @@ test('the shell completes every command, and the help of demo lists it', async (
 });
 
 describe('ports', () => {
-  test('of node i are --port + 10 i for clients and the next one for peers', () => {
+  test('start at --port and increase by 10 for each node, and the peer port follows the client port', () => {
     expect(planNodes(3, 7400)).toEqual([
       { id: 'n1', clientPort: 7400, peerPort: 7401 },
       { id: 'n2', clientPort: 7410, peerPort: 7411 },
@@ -57,7 +60,7 @@ describe('ports', () => {
     ]);
   });
 
-  test('that are in use are reported with their purpose and another --port whose ports are all free', async () => {
+  test('that are in use cause an error that names their purpose and suggests a --port that is free', async () => {
     const taken = new Set([7411, 7500, 7621]);
     const isFree = (port: number): Promise<boolean> => Promise.resolve(!taken.has(port));
     await expect(assertPortsFree(planNodes(3, 7400), isFree)).rejects.toMatchObject({
@@ -84,8 +87,8 @@ describe('ports', () => {
   });
 });
 
-describe('the folder', () => {
-  test('of the user is kept, and remembers the number of its nodes', async () => {
+describe('the data folder of a demo', () => {
+  test('is kept if the user named it, and records the number of nodes', async () => {
     await using place = await scratch();
     const kept = path.join(place.path, 'deep', 'demo');
     expect(await foundedNodes(kept)).toBe(null);
@@ -93,21 +96,21 @@ describe('the folder', () => {
     expect(await foundedNodes(kept)).toBe(5);
   });
 
-  test('without a name is temporary, and deleted at the end', async () => {
+  test('is temporary if the user named none, and is deleted at the end', async () => {
     const folder = await openFolder(undefined, 3);
     expect(folder.temporary).toBe(true);
     await closeFolder(folder);
     await expect(readdir(folder.path)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  test('that is temporary can be impossible to create', async () => {
+  test('causes DATA_DIR_UNUSABLE if it is temporary and cannot be created', async () => {
     vi.stubEnv('TMPDIR', '/nowhere');
     const opening = openFolder(undefined, 3);
     vi.unstubAllEnvs();
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });
 
-  test('of another program is not changed', async () => {
+  test('is refused and left unchanged if it contains files of another program', async () => {
     await using place = await scratch();
     await writeFile(path.join(place.path, 'letter.txt'), 'mine');
     await expect(foundedNodes(place.path)).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
@@ -125,7 +128,7 @@ async function scratch(): Promise<AsyncDisposable & { readonly path: string }> {
 
 const never = (): Promise<void> => new Promise(() => {});
 
-test('restart waits for a node that cannot serve, but not forever', async () => {
+test('restart waits a limited time for the node to be ready, and says why if it is not', async () => {
   const node = { id: 'n1', alive: false, stop: () => Promise.resolve() };
   const wait = { withoutMajorityMs: 5, mostMs: 20 };
   const text = async (hasMajority: boolean, restart: () => Promise<void>): Promise<string> =>

@@ -69,7 +69,7 @@ const ALONE = { ...withoutLinksTo('n2', 'n3'), role: 'follower', leader: null };
 const SHORT = { shortOfSpace: ['n2'] };
 const FILLED = { shortOfMemory: ['n2'], heap: { survivedBytes: 200 * MIB, limitBytes: 256 * MIB } };
 
-describe('a cause and a similar healthy case', () => {
+describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
     ['no quorum', { n1: ALONE, n2: GONE, n3: GONE }, ['no-quorum n2 n3', 'node-gone n2', 'node-gone n3'], {}],
     ['nobody leads', all({ role: 'follower', leader: null }), ['no-leader'], { n2: { role: 'candidate' } }],
@@ -237,7 +237,7 @@ describe('a cause and a similar healthy case', () => {
     expect(causesIn(well)).toEqual([]);
   });
 
-  test('two nodes are a warning: the loss of one disk is the loss of a majority', () => {
+  test('a cluster of two nodes gets a warning, because the loss of one disk loses the majority', () => {
     expect(causesIn({}, ['n1', 'n2'])).toEqual(['two-nodes']);
     expect(isAlarm({ cause: 'two-nodes' })).toBe(true);
     expect(causesIn({}, ['n1'])).toEqual(['one-node']);
@@ -250,7 +250,7 @@ function leader(parts: Readonly<Record<string, string>>): Case {
   return { n1: partsOf(parts) };
 }
 
-describe('only voters count', () => {
+describe('the doctor reports no failure for learners, leaving nodes and removed nodes', () => {
   const ids = [...IDS, 'n4'];
   const voters = { n1: 'voter', n2: 'voter', n3: 'voter' };
   test.each<[string, Case, readonly string[]]>([
@@ -273,7 +273,7 @@ describe('only voters count', () => {
   });
 });
 
-test('the age of the last backup is unknown while a node is down that may have sent one', () => {
+test('no overdue backup is reported while a node that may have made one is down', () => {
   const old = { backupMsAgo: null, uptimeMs: 8 * DAY_MS };
   expect(causesIn({ n1: old, n2: old, n3: GONE })).not.toContain('backup-overdue');
 });
@@ -283,7 +283,7 @@ test('missing information from an older node causes no finding', () => {
   expect(causesIn(all(Object.fromEntries(unknown.map((name) => [name, undefined]))))).toEqual([]);
 });
 
-test('each cause is followed by the command to run, with all known arguments', () => {
+test('the finding for a stopped node contains the command that starts it, with all known arguments', () => {
   const [risk, gone] = examine(clusterOf({ n1: LOST, n2: LOST, n3: GONE }));
   expect(gone?.command).toBe(
     'quorate start --id n3 --data DIR --cluster prod --peers n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401 ' +
@@ -297,7 +297,7 @@ function remedyFor(caller: string): string | undefined {
   return examine(clusterOf(all({ tables })))[0]?.command;
 }
 
-test('the caller that uses too much of a table is printed as one shell word, whatever its name is', () => {
+test('the suggested command that closes the sessions of a caller quotes the name of the caller for the shell', () => {
   expect(remedyFor('token:ci')).toBe(
     'quorate session close --caller token:ci   # as this caller, ends all of them',
   );
@@ -327,15 +327,15 @@ function young(uptimeMs: number): ClusterReport {
   return clusterOf({ n2: { uptimeMs }, n3: withoutLinksTo('n2') });
 }
 
-describe('the doctor repeats its check before it reports a problem', () => {
+describe('the doctor', () => {
   const well = clusterOf();
   const cut = clusterOf({ n3: withoutLinksTo('n2') });
 
-  test('and checks only once if everything is healthy', async () => {
+  test('checks only once if everything is healthy', async () => {
     expect(await diagnosed(well)).toEqual({ causes: [], pauses: [], looks: 1 });
   });
 
-  test('and reports only problems that two successive checks have found', async () => {
+  test('reports only problems that two successive checks have found', async () => {
     expect(await diagnosed(cut, well)).toEqual({ causes: [], pauses: [1_000], looks: 2 });
     expect(await diagnosed(cut, cut)).toMatchObject({ causes: ['link-one-way'], looks: 2 });
     const behind = clusterOf({ n2: { isBehind: true } });
@@ -343,7 +343,7 @@ describe('the doctor repeats its check before it reports a problem', () => {
     expect(await diagnosed(cut, behind, behind)).toMatchObject({ causes: ['node-behind'], looks: 3 });
   });
 
-  test('and continues while nodes have only just started', async () => {
+  test('keeps checking before it reports a problem while the nodes have only just started', async () => {
     expect(await diagnosed(young(100), young(1_100), well)).toMatchObject({ causes: [], looks: 3 });
     expect(await diagnosed(young(8_900), young(9_900), young(10_900))).toMatchObject({
       causes: ['link-one-way'],
@@ -361,7 +361,7 @@ async function printed(format: 'table' | 'json' | 'raw', changes: Case): Promise
 }
 
 describe('the output of the doctor', () => {
-  test('has two lines per cause for people, and one for programs', async () => {
+  test('has two lines per problem as a table, and one line as raw text or JSON', async () => {
     const changes = { n2: recent(120, 0) };
     const what = 'the disk of n2 is slow: half of its syncs take 120 ms or more, the slowest took 480 ms';
     const command = 'iostat -x 1 5   # on the machine of n2';
@@ -378,13 +378,13 @@ describe('the output of the doctor', () => {
     });
   });
 
-  test('is one word for people and nothing for programs if everything is healthy', async () => {
+  test('for a healthy cluster is one summary line as a table, and empty as JSON', async () => {
     expect(await printed('table', {})).toBe('3 of 3 nodes answer, n1 leads: no problems.\n');
     expect(await printed('json', {})).toBe('');
   });
 });
 
-test('the table of causes has the order in which they are reported', () => {
+test('findings are sorted in the order of the CAUSES table, with the alarms first', () => {
   const causes = Object.keys(CAUSES).filter((each): each is Cause => each in CAUSES);
   const findings = causes.map((cause) => ({ cause, nodes: [], what: '', command: '' }));
   expect(worstFirst(findings.toReversed())).toEqual(findings);

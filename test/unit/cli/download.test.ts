@@ -5,7 +5,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { download } from '../../../src/cli/snapshot/download.ts';
 
-test('a node that is creating a snapshot has time until its next sign of life, however short --timeout is', async () => {
+test('a snapshot download succeeds although the node takes longer than --timeout to begin its answer', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-download-'));
   const file = path.join(folder, 'saved');
   const server = createServer((_request, response) => void setTimeout(() => response.end('all'), 500));

@@ -34,7 +34,7 @@ test('an answer to an earlier call right after the fault does not end the interr
   expect(felt(answered(100, 125, 131, 600, 625), 130)).toMatchObject({ gapMs: 469, firstMs: 470 });
 });
 
-test('failed calls are counted by their code, and do not end it either', () => {
+test('failed calls are counted by their error code, and do not end the interruption', () => {
   const calls = [
     ...answered(100, 900),
     failed(200, 300, 'NO_QUORUM'),
@@ -81,7 +81,7 @@ function record(at: string, rtoMs: number | null, lostWrites = 0): DrillRecord {
   return { ...facts, measured: rtoMs === null ? null : { ...measured, rtoMs } };
 }
 
-test('the report contains the median and the worst measurement, and the time since the last one', () => {
+test('the report contains the median and the worst recovery time, and the time since the last drill', () => {
   const now = Date.parse('2026-12-22T12:00:00.000Z');
   const records = [
     record('2026-12-01T12:00:00.000Z', 900),
@@ -111,7 +111,7 @@ function failover(at: string, servedMs: number): FailoverRecord {
   return { at, from: 'n1', fromTerm: 1, to: 'n2', term: 2, noticedMs: 0, electedMs: 0, servedMs };
 }
 
-test('the reliability is calculated from the time since the first failover', () => {
+test('MTBF, MTTR and availability are calculated over the time since the first failover', () => {
   const now = Date.parse('2026-12-22T12:00:10.000Z');
   const records = [failover('2026-12-22T12:00:00.000Z', 1_500), failover('2026-12-22T12:00:05.000Z', 500)];
   expect(reliability(records, now)).toEqual({
@@ -143,7 +143,7 @@ test.each([
   [120_000, '2 minutes'],
   [47 * 3_600_000, '47 hours'],
   [95 * 86_400_000, '95 days'],
-])('%i ms are %s', (ms, words) => {
+])('%i ms are printed as %s', (ms, words) => {
   expect(agoOf(ms)).toBe(words);
 });
 
@@ -198,13 +198,16 @@ test.each<[string, ClusterReport, RegExp | null]>([
   ],
   ['that does not agree', cluster(3, { n3: { leader: 'n2' } }), /n3 follows n2/],
   ['that is short of space', cluster(3, { n3: { shortOfSpace: ['n3'] } }), /short of disk space/],
-])('a cluster %s is suitable for a drill, or the reason is given', (_which, report, words) => {
-  const why = unfitForDrill(report);
-  if (words === null) {
-    expect(why).toBeNull();
-    expect(leaderToStrike(report).id).toBe('n1');
-  } else {
-    expect(why).toMatch(words);
-    expect(() => leaderToStrike(report)).toThrow(words);
-  }
-});
+])(
+  'a drill is allowed only on a healthy cluster, and a refusal gives the reason: %s',
+  (_which, report, words) => {
+    const why = unfitForDrill(report);
+    if (words === null) {
+      expect(why).toBeNull();
+      expect(leaderToStrike(report).id).toBe('n1');
+    } else {
+      expect(why).toMatch(words);
+      expect(() => leaderToStrike(report)).toThrow(words);
+    }
+  },
+);

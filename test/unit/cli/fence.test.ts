@@ -4,7 +4,7 @@ import { run } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
-test('writes send a ticket, and end with 4 if it no longer has the lock', async () => {
+test('a write with --fence succeeds with the ticket of the lock holder, and exits with 4 with another ticket', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await using lock = await db.lock('jobs');
@@ -24,7 +24,7 @@ test('writes send a ticket, and end with 4 if it no longer has the lock', async 
   expect(await db.get('a')).toBeUndefined();
 });
 
-test('txn accepts the ticket as text, like --fence', async () => {
+test('txn accepts a fence in the same text form as --fence', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await using lock = await db.lock('jobs');
@@ -41,7 +41,7 @@ test('txn accepts the ticket as text, like --fence', async () => {
   expect(await txn('')).toMatch(/^2 error\[INVALID_ARGUMENT\]: fence is "": it must be the key of a ticket/);
 });
 
-test('a prefix can be fenced, listed and released, and a write that it refuses ends with 4', async () => {
+test('a fence on a prefix can be set, listed and removed, and a write that it refuses exits with 4', async () => {
   await using store = await StoreNode.start();
   const quorate = async (line: string): Promise<string> => {
     const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });

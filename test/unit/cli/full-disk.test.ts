@@ -41,7 +41,7 @@ test.each([
   ['IO_FAILED', 7],
   ['NO_SPACE', 5],
 ] as const)(
-  'a restore for which there is no room (%s) has not been made, and sends nobody to start a node',
+  'a restore onto a full disk fails with %s, and the hint suggests another --output',
   async (code, exitCode) => {
     const failure = new QuorateError(code, 'no space left on device', {
       details: { hint: 'Check the disk, then start the node again.' },
@@ -61,7 +61,7 @@ function diskIsFull(): never {
   throw superfluousFailed('it could not be written', cause);
 }
 
-test('a disk with room for the snapshot but not for additional files is sufficient', async () => {
+test('snapshot save and restore retry without temporary files if the disk fills up, and succeed', async () => {
   const data = await survivor();
   const folder = await temporaryFolder();
   const saved = path.join(folder, 'saved');

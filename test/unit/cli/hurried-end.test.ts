@@ -13,7 +13,7 @@ function endProcess(before: readonly NodeJS.ExitListener[]): void {
   for (const listener of process.listeners('exit')) if (!before.includes(listener)) listener(130);
 }
 
-test('an incomplete snapshot file is deleted when the process ends at once', async () => {
+test('an incomplete snapshot file is deleted if the process exits while saving it', async () => {
   const folder = await temporaryFolder();
   const before = process.listeners('exit');
   const left: (readonly string[])[] = [];
@@ -29,7 +29,7 @@ test('an incomplete snapshot file is deleted when the process ends at once', asy
   expect(process.listeners('exit')).toEqual(before);
 });
 
-test('so are incompletely restored directories', async () => {
+test('an incompletely restored directory is deleted if the process exits during the restore', async () => {
   const folder = await temporaryFolder();
   const before = process.listeners('exit');
   {

@@ -74,7 +74,7 @@ async function change(
   return io.said.out();
 }
 
-test('a change that a leader accepted and lost is requested again, also during another change', async () => {
+test('member add repeats a change that the leader accepted but lost, also after a CONFLICT with another change', async () => {
   const n1 = await Leader.open('n1');
   n1.hears = (time) => {
     if (time === 3) n1.members = [n1.member, { id: 'n2', role: 'voter', client: '' }];
@@ -84,7 +84,7 @@ test('a change that a leader accepted and lost is requested again, also during a
   expect(n1.asked).toBe(3);
 });
 
-test('the command waits for a node that has not asked to join yet, and for a busy leader', async () => {
+test('member add retries while the new node has not asked to join yet or the leader has no quorum', async () => {
   const n1 = await Leader.open('n1');
   n1.hears = (time) => {
     if (time === 1) return 'UNAVAILABLE';
@@ -119,7 +119,7 @@ test('invalid requests are refused at once', async () => {
   expect(n1.asked).toBe(1);
 });
 
-test('the removed node may be the only given endpoint', async () => {
+test('member remove succeeds even if the node that it removes is the only given endpoint', async () => {
   const [n1, n2] = await Promise.all([Leader.open('n1'), Leader.open('n2')]);
   n1.members = [n1.member, n2.member];
   n1.hears = () => {

@@ -41,12 +41,15 @@ describe('a table', () => {
     expect(Math.max(...lines.map((line) => stringWidth(line)))).toBe(30);
   });
 
-  test.each(['✅', '⚡', '⭐', '🇩🇪', '漢', 'é'])('has %s in as many places as a terminal', (character) => {
-    const places = character === 'é' ? 1 : 2;
-    const line = tableLine([character, 'b'], columnWidths([['four', 'b']]));
-    expect(line).toBe(`${character}${' '.repeat(4 - places + 2)}b`);
-    expect(tableLine([character.repeat(20)], [12], 12)).toBe(`${character.repeat(places === 2 ? 5 : 11)}…`);
-  });
+  test.each(['✅', '⚡', '⭐', '🇩🇪', '漢', 'é'])(
+    'gives %s the same width as a terminal does',
+    (character) => {
+      const places = character === 'é' ? 1 : 2;
+      const line = tableLine([character, 'b'], columnWidths([['four', 'b']]));
+      expect(line).toBe(`${character}${' '.repeat(4 - places + 2)}b`);
+      expect(tableLine([character.repeat(20)], [12], 12)).toBe(`${character.repeat(places === 2 ? 5 : 11)}…`);
+    },
+  );
 
   test('never gets too narrow to read', () => {
     const widths = columnWidths([['x'.repeat(50), 'y'.repeat(50)]], 10);
@@ -54,7 +57,7 @@ describe('a table', () => {
     expect(tableLine(['x'.repeat(50), 'y'], widths, 10)).toBe(`${'x'.repeat(11)}…  y`);
   });
 
-  test('with many rows keeps its column widths from one part to the next', async () => {
+  test('with hundreds of rows has one header and the same column widths throughout', async () => {
     const rows = Array.from({ length: 450 }, (_, index) => row(`k${index}`, `v${index}`));
     const lines = (await shown('table', (out) => out.many(['KEY', 'VALUE'], rows))).trimEnd().split('\n');
     expect(lines).toHaveLength(451);
@@ -62,7 +65,7 @@ describe('a table', () => {
     expect(new Set(lines.slice(1).map((line) => line.indexOf('v')))).toEqual(new Set([6]));
   });
 
-  test('is not shortened in a pipe, and does not pad all rows for a long one', async () => {
+  test('is not shortened in a pipe, and one very long cell does not widen all other rows', async () => {
     const long = 'x'.repeat(1_000_000);
     const rows = Array.from({ length: 250 }, (_, index) => ({
       ...row(`k${index}`, ''),
@@ -143,7 +146,7 @@ describe('a failure', () => {
     ['ABORTED', 'unknown', EXIT.interrupted],
     ['IO_FAILED', 'unknown', EXIT.unhealthy],
     ['ADDRESS_IN_USE', 'not-applied', EXIT.failed],
-  ] as const)('%s, %s, ends with its exit code', (code, outcome, exit) => {
+  ] as const)('with code %s and outcome %s has the expected exit code', (code, outcome, exit) => {
     expect(exitCodeOf(new QuorateError(code, 'x', { outcome }))).toBe(exit);
   });
 

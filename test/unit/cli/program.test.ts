@@ -14,7 +14,7 @@ async function quorate(line: string, options: Parameters<typeof fakeIo>[0] = {})
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
-describe('usage errors end with 2, and standard error contains the mistake and where to find help', () => {
+describe('usage errors exit with 2, and standard error contains the mistake and where to find help', () => {
   test.each([
     ['frobnicate', "unknown command 'frobnicate'", 'quorate --help'],
     ['statsu', "unknown command 'statsu'", 'Did you mean status?'],
@@ -120,7 +120,7 @@ describe('usage errors end with 2, and standard error contains the mistake and w
     expect((await quorate('get -- -o json')).err).toMatch(/^error\[/);
   });
 
-  test('a variable that does not apply is reported by name', async () => {
+  test('an environment variable with an invalid value is reported by name', async () => {
     const { code, err } = await quorate('get k', { env: { QUORATE_TIMEOUT: 'soon' } });
     expect(err).toContain('QUORATE_TIMEOUT is "soon": it must be a time like 3s or 500ms');
     expect(code).toBe(2);
@@ -134,7 +134,7 @@ describe('settings of a node', () => {
     ['start --id n1 --data d --cluster c --peers n2=127.0.0.1:7401', 'peers does not name this node'],
     ['start --id n1 --data d --cluster c --peers n1=0.0.0.0:7401', 'other machines can reach'],
     ['config print --heartbeat-ms 5', 'heartbeatMs is "5" (from --heartbeat-ms)'],
-  ])('quorate %s ends with 2 and CONFIG_INVALID', async (line, sentence) => {
+  ])('quorate %s exits with 2 and CONFIG_INVALID', async (line, sentence) => {
     const { code, out, err } = await quorate(line);
     expect(err).toMatch(/^error\[CONFIG_INVALID\]: /);
     expect(err).toContain(sentence);
@@ -206,7 +206,7 @@ test.each(['get a', 'put a b', 'lock a -- true'])(
   },
 );
 
-test('status without a cluster ends with 5 and names the endpoints that it tried', async () => {
+test('status without a cluster exits with 5 and names the endpoints that it tried', async () => {
   const { code, out, err } = await quorate('status --endpoints quorate://127.0.0.1:1 --timeout 2s');
   expect(err).toContain('error[UNAVAILABLE]: no node answers (tried 127.0.0.1:1 ');
   expect({ code, out }).toEqual({ code: 5, out: '' });
@@ -242,7 +242,7 @@ test('a directory is refused as a value', async () => {
   expect(store.revision).toBe(1);
 });
 
-test('a negative flag has a variable too', () => {
+test('a flag such as --no-shell can be set by an environment variable such as QUORATE_NO_SHELL', () => {
   for (const [text, shell] of [
     ['yes', false],
     ['no', true],
@@ -253,7 +253,7 @@ test('a negative flag has a variable too', () => {
   }
 });
 
-test('a flag overrides the variable of another one that it excludes', async () => {
+test('a flag overrides the environment variable of a flag that conflicts with it', async () => {
   await using store = await StoreNode.start();
   for (const key of ['a', 'b', 'c']) store.put(key, key);
   const say = async (line: string, env: Record<string, string>): Promise<string> => {

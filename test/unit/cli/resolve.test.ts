@@ -19,7 +19,7 @@ async function unheard(store: StoreNode, line: string): Promise<string> {
   return /quorate resolve (\d+\/\d+)/.exec(lost.err)?.[1] ?? '';
 }
 
-test('a write with an unknown result names the command that resolves it, also from another process', async () => {
+test('a write with an unknown result prints a resolve command, which reports the result when it is run later', async () => {
   await using store = await StoreNode.start();
   const operation = await unheard(store, 'put a 1');
   const told = await quorate(store, `resolve ${operation} -o json`);
@@ -27,7 +27,7 @@ test('a write with an unknown result names the command that resolves it, also fr
   expect(JSON.parse(told.out)).toEqual({ outcome: 'applied', revision: 2 });
 });
 
-test('that command uses the cluster of the original command line', async () => {
+test('the suggested resolve command contains the --endpoints of the original command line', async () => {
   await using store = await StoreNode.start();
   store.answers = ({ type }) => type !== 'put';
   for (const flag of [`--endpoints ${store.node.url}`, `--endpoints=${store.node.url}`]) {
@@ -39,7 +39,7 @@ test('that command uses the cluster of the original command line', async () => {
   }
 });
 
-test('a write that Ctrl-C ended before its answer names it too', async () => {
+test('a write that is interrupted by Ctrl-C before its answer prints a resolve command that reports its result', async () => {
   await using store = await StoreNode.start();
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
   const sent = new Promise<void>((resolve) => {
@@ -56,7 +56,7 @@ test('a write that Ctrl-C ended before its answer names it too', async () => {
   expect(await quorate(store, `resolve ${operation}`)).toMatchObject({ code: 0, out: '2\n' });
 });
 
-test('a write that did not take effect never will: exit code 4, with the reason if it was refused', async () => {
+test('resolve exits with 4 for a write that was not applied, and gives the reason if the write was refused', async () => {
   await using store = await StoreNode.start();
   await quorate(store, 'put a 1');
   const operation = await unheard(store, 'put a 2 --if-absent');

@@ -4,7 +4,7 @@ import { run } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
 
-test('scan --count omits the records of nodes, also while nodes write them', async () => {
+test('scan --count omits the internal keys under ~, even if more are written while it counts', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.put('own', '');

@@ -83,7 +83,7 @@ test.each([
   [2_048, 576, 409],
   [4_096, 1_024, 768],
   [65_536, 1_024, 768],
-])('on a machine of %i MiB, values may take %i MiB of memory, and clients %i', (machine, values, clients) => {
+])('a machine of %i MiB allows %i MiB for values and %i MiB for clients', (machine, values, clients) => {
   const { settings } = resolveSettings({ flags: ENOUGH, memoryBytes: machine * 1_048_576 });
   expect(settings.memoryBudgetBytes).toBe(values * 1_048_576);
   expect(Math.floor(settings.limits.clientMemoryBytes / 1_048_576)).toBe(clients);
@@ -147,8 +147,8 @@ describe('the source of a setting', () => {
   });
 });
 
-describe('a misspelt key causes an error with the intended one', () => {
-  test('in a file', () => {
+describe('a misspelt setting', () => {
+  test('in a file is refused, and the hint suggests the intended key', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, hartbeatMs: 20 } };
     expect(refusal({ file })).toMatchObject({
       code: 'CONFIG_INVALID',
@@ -157,28 +157,28 @@ describe('a misspelt key causes an error with the intended one', () => {
     });
   });
 
-  test('in a variable', () => {
+  test('in an environment variable is refused, and the hint suggests the intended variable', () => {
     expect(refusal({ flags: ENOUGH, env: { QUORATE_HEARTBEET_MS: '20' } })).toMatchObject({
       message: 'QUORATE_HEARTBEET_MS is not a setting',
       details: { hint: 'did you mean QUORATE_HEARTBEAT_MS?' },
     });
   });
 
-  test('as a flag', () => {
+  test('in a flag is refused, and the hint suggests the intended flag', () => {
     expect(refused({ logLevl: 'info' })).toBe('--log-levl is not a setting | did you mean --log-level?');
   });
 
-  test('an unknown key without a similar one causes an error that names the list of keys', () => {
+  test('that resembles no known key is refused, and the hint names the command that lists all settings', () => {
     const file = { path: 'n1.json', content: { ...ENOUGH, colour: 'blue' } };
     expect(refusal({ file }).details.hint).toBe('quorate config print lists every setting');
   });
 
-  test('a key that JavaScript objects inherit is as unknown as any other', () => {
+  test('such as __proto__ or constructor is refused like any other unknown key', () => {
     const content: unknown = JSON.parse('{"__proto__": {}, "constructor": 1}');
     expect(refusal({ file: { path: 'n1.json', content } }).message).toContain('is not a setting');
   });
 
-  test('variables that Kubernetes creates for a service named quorate are ignored', () => {
+  test('is not reported for the variables that Kubernetes creates for a service named quorate', () => {
     const env = {
       QUORATE_PORT: 'tcp://10.0.0.1:7400',
       QUORATE_SERVICE_HOST: '10.0.0.1',
@@ -193,7 +193,7 @@ describe('a misspelt key causes an error with the intended one', () => {
     ['peer', 'peer'],
     ['electionTimeoutMin', 'electionTimeoutMinMs'],
     ['xyzzy', null],
-  ])('%s means %s', (word, meant) => {
+  ])('such as %s gets the suggestion %s', (word, meant) => {
     expect(
       nearest(
         word,
@@ -263,7 +263,7 @@ describe('an invalid value is reported with its key, its source and the allowed 
     expect(refused({ peers })).toContain(sentence);
   });
 
-  test.each(['id', 'data', 'cluster', 'peers'])('without %s there is no node', (key) => {
+  test.each(['id', 'data', 'cluster', 'peers'])('a missing %s is refused with a hint', (key) => {
     expect(refused({ [key]: undefined })).toMatch(new RegExp(`^${key} is not set\\..*\\| give --${key} `));
   });
 
@@ -283,36 +283,36 @@ describe('an invalid value is reported with its key, its source and the allowed 
   });
 });
 
-describe('settings are consistent', () => {
-  test('an election timeout is long enough for lost heartbeats', () => {
+describe('inconsistent settings are refused', () => {
+  test('if the election timeout is shorter than three heartbeats', () => {
     expect(refused({ heartbeatMs: '200' })).toContain('allowed: 3 heartbeats (600) or more');
   });
 
-  test('the range of election timeouts is not empty', () => {
+  test('if the range of election timeouts is narrower than one heartbeat', () => {
     expect(refused({ electionTimeoutMaxMs: '320' })).toContain(
       'allowed: that plus a heartbeat (350) or more',
     );
   });
 
-  test('the largest request fits in memory', () => {
+  test('if the largest request does not fit in the memory for clients', () => {
     expect(refused({ clientMemoryBytes: '1MiB' })).toContain(
       'requestBytesMax is 1572864; allowed: 699050 or less',
     );
   });
 
-  test('the largest key and value fit in a request', () => {
+  test('if the largest key and value do not fit in a request', () => {
     expect(refused({ valueBytesMax: '2MiB' })).toContain(
       'requestBytesMax is 1572864; allowed: 2101760 or more',
     );
   });
 
-  test('clients and peers have different ports', () => {
+  test('if clients and peers have the same address and port', () => {
     expect(refused({ client: '127.0.0.1:7401' })).toContain('client and peer are both 127.0.0.1:7401');
   });
 });
 
 describe('without TLS, only loopback addresses are allowed, unless insecure is set', () => {
-  test('also if a program has changed its settings since', async () => {
+  test('listening on 0.0.0.0 is refused even if a program sets that address after the settings were validated', async () => {
     const { settings } = resolveSettings({ flags: ENOUGH });
     const open = { ...settings, clientListen: { host: '0.0.0.0', port: 0 } };
     const nobody = { onClient: () => {}, onPeer: () => {}, onHttp: () => {}, mayRead: () => false };
@@ -333,13 +333,13 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
   });
 
   test.each(['127.0.0.1:7400', '127.1.2.3:7400', '[::1]:7400', 'localhost:7400'])(
-    '%s is loopback',
+    '%s is accepted as loopback',
     (client) => {
       expect(resolveSettings({ flags: { ...ENOUGH, client } }).settings.insecure).toBe(false);
     },
   );
 
-  test('insecure allows it, and clients get an address that they can reach', () => {
+  test('with insecure, a node may listen on 0.0.0.0, and advertises an address that clients can reach', () => {
     const flags = {
       ...ENOUGH,
       peers: 'n1=node1:7401',
@@ -353,7 +353,7 @@ describe('without TLS, only loopback addresses are allowed, unless insecure is s
   });
 });
 
-test('a configuration file that cannot be read or is not JSON is named', async () => {
+test('a configuration file that cannot be read or is not a JSON object is refused', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-settings-'));
   try {
     const file = path.join(folder, 'n1.json');

@@ -30,7 +30,7 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
     expect({ code, out }).toEqual({ code: 2, out: '' });
   });
 
-  test('an unknown fault causes an error with all existing ones', async () => {
+  test('the error for an unknown fault lists all known faults', async () => {
     const { err } = await sim('--faults nothing');
     for (const kind of HARM_KINDS) expect(err).toContain(kind.replaceAll(' ', '-'));
   });
@@ -49,7 +49,7 @@ test('a violated invariant determines the exit code, also if the simulation is i
   expect(code).toBe(1);
 });
 
-test('the command that repeats a violation uses the same plan and the same remaining faults', () => {
+test('the replay command for a violation contains the seed, the original flags and the faults that are needed', () => {
   const flags = { minutes: 0.5, nodes: 5, faults: ['slow disk', 'crash'] };
   expect(replayCommand(7, [2, 0], flags)).toBe(
     'quorate sim --seed 7 --minutes 0.5 --nodes 5 --faults slow-disk,crash --only 2,0',

@@ -36,8 +36,8 @@ function metrics(readsMs: readonly number[], writesMs: readonly number[], busySe
 
 const NOTHING = metrics([], []);
 
-describe('the work of a node between two checks', () => {
-  test('is the difference of its counters, by the clock of this process', () => {
+describe('the request rates and latencies of a node between two samples', () => {
+  test('are calculated from the difference of its counters and the local clock', () => {
     const before = countersIn(metrics([9_000], [9_000], 10), 1_000);
     const reads = [9_000, ...Array.from({ length: 97 }, () => 1)];
     const now = countersIn(metrics(reads, [9_000, 4, 4, 80], 11), 3_000);
@@ -50,7 +50,7 @@ describe('the work of a node between two checks', () => {
     });
   });
 
-  test('is nothing without requests, and the whole counters of a new process', () => {
+  test('have no percentiles without requests, and are counted from zero after the node restarts', () => {
     const before = countersIn(metrics([1, 1, 1], []), 0);
     expect(ratesBetween(before, before)).toMatchObject({ p50Ms: null, p99Ms: null });
     expect(ratesBetween(before, countersIn(metrics([2], []), 1_000))).toMatchObject({

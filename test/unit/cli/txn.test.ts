@@ -46,7 +46,7 @@ test('compact without a revision removes the whole history, including the last r
     expect(await quorate(store, 'compact'), time).toEqual({ code: 0, out: '4\n', err: '' });
 });
 
-test('failed comparisons without an alternative are a conflict, and invalid transactions are usage errors', async () => {
+test('txn exits with 4 if a comparison fails and there is no otherwise branch, and with 2 for invalid input', async () => {
   await using store = await StoreNode.start();
   const conflict = await quorate(
     store,
@@ -74,7 +74,7 @@ test('failed comparisons without an alternative are a conflict, and invalid tran
   expect(store.revision).toBe(1);
 });
 
-test('bytes that could not be represented are refused', async () => {
+test('txn refuses input that is not UTF-8 or contains invalid base64', async () => {
   await using store = await StoreNode.start();
   const latin1 = Buffer.from('{"do":[{"put":"d/\xe9","value":"x"}]}', 'latin1');
   const notText = await quorate(store, 'txn', latin1);
@@ -89,7 +89,7 @@ test('bytes that could not be represented are refused', async () => {
   expect(store.revision).toBe(1);
 });
 
-test('its output cannot move the cursor or reverse text, and is still the same JSON', async () => {
+test('txn escapes control and text-direction characters in its output, which still parses to the same value', async () => {
   await using store = await StoreNode.start();
   const value = 'a\u001b\u007f\u009b31m\u202eb\u{e0041}é\u2028';
   const txn = JSON.stringify({ do: [{ put: 'a', value }, { get: 'a' }] });

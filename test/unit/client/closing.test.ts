@@ -26,13 +26,16 @@ test.each(Object.entries(LOOPS))('a loop over %s ends when its client is closed'
   await rest;
 });
 
-test.each(Object.entries(LOOPS))('so does a loop over %s that has just begun', async (_, over) => {
-  await using store = await StoreNode.start();
-  const db = await connect(store.node.url);
-  const first = over(db)[Symbol.asyncIterator]().next();
-  await db.close();
-  expect((await first).done).toBe(true);
-});
+test.each(Object.entries(LOOPS))(
+  'a loop over %s that has just begun ends when its client is closed',
+  async (_, over) => {
+    await using store = await StoreNode.start();
+    const db = await connect(store.node.url);
+    const first = over(db)[Symbol.asyncIterator]().next();
+    await db.close();
+    expect((await first).done).toBe(true);
+  },
+);
 
 test('the changes of a cache end when its client is closed', async () => {
   await using store = await StoreNode.start();

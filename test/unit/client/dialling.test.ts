@@ -24,7 +24,7 @@ test.each([
   [null, 'null'],
   [['a:7400'], 'a list'],
   [{ timeoutMs: 5 }, 'an object'],
-])('%o are not addresses, and the error says which values are valid', async (given, shown) => {
+])('connect refuses %o as a URL, and the error shows a valid example', async (given, shown) => {
   const connected: unknown = Reflect.apply(connect, undefined, [given]);
   await expect(connected).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
@@ -34,7 +34,7 @@ test.each([
   });
 });
 
-test('a member that reports such an address is treated as unreachable', async () => {
+test('a write succeeds although the member list contains an invalid address', async () => {
   await using node: ScriptedNode = await ScriptedNode.start({
     topology: () => ({
       term: 1,
@@ -63,7 +63,7 @@ test('a node that has accepted the connection but is busy is not connected to ag
   expect(dialled).toBe(1);
 });
 
-test('a page that is not allowed to open the socket gets the reason', async () => {
+test('if a browser forbids the WebSocket, connect fails with UNAVAILABLE and the reason that the browser gave', async () => {
   const begunAt = performance.now();
   let isTried = false;
   const page: Platform = {

@@ -97,7 +97,7 @@ test('a connection stays open if an upload takes longer than a node may be silen
   expect(bench.hangUps).toEqual([bench.dials[0]?.connection]);
 });
 
-test('a node that hangs while a new client sends its first megabytes is detected as fast as any other', () => {
+test('if a node hangs while a new client uploads its first megabytes, the client disconnects within five seconds', () => {
   const { bench } = uploading(...Array<number>(40).fill(100_000));
   bench.passAlive(2_600, OTHERS);
   expect([...bench.sentTo('b:1'), ...bench.sentTo('c:1')]).not.toEqual([]);
@@ -116,7 +116,7 @@ test('on a fast line, a node that hangs during an upload is detected as fast as 
   expect([...bench.sentTo('b:1'), ...bench.sentTo('c:1')]).toHaveLength(1);
 });
 
-test('any message of a node ends the suspicion', () => {
+test('a leader that was avoided for its silence gets requests again as soon as it sends any message', () => {
   const bench = EngineBench.threeNodes();
   bench.passAlive(2_100, OTHERS);
   const elsewhere = bench.submit(WRITE);
@@ -150,7 +150,7 @@ test('a read that a running node does not answer is sent to another node well be
   expect(bench.result(read)).toBe('ok');
 });
 
-test('the first answer to a read is used, also from an abandoned node, because that answer may have been large', () => {
+test('if a read was sent to a second node, a late answer from the first is used and the second request is cancelled', () => {
   const bench = EngineBench.threeNodes();
   const read = bench.submit(READ);
   bench.passAlive(1_100, OTHERS);
@@ -165,7 +165,7 @@ test('the first answer to a read is used, also from an abandoned node, because t
   expect(bench.hangUps).toEqual([]);
 });
 
-test('a write that a running leader does not answer stays there, and is sent elsewhere when another node leads', () => {
+test('a write that a responsive leader does not answer is sent again only when another node becomes the leader', () => {
   const bench = EngineBench.threeNodes();
   const write = bench.submit({ kind: 'repeat', operation: new Uint8Array(10) }, 5_000);
   bench.forgetSent();
@@ -178,7 +178,7 @@ test('a write that a running leader does not answer stays there, and is sent els
   expect(bench.sentTo('b:1')).toEqual([`write ${write}`]);
 });
 
-test('each waiting request is checked when its own time has come, not together with the others', () => {
+test('the client does not scan all waiting requests each time that the timer of one of them is due', () => {
   const bench = EngineBench.threeNodes();
   for (let count = 0; count < 200; count += 1) {
     bench.submit({ kind: 'repeat', operation: new Uint8Array(10) }, 60_000);
@@ -190,7 +190,7 @@ test('each waiting request is checked when its own time has come, not together w
   looks.mockRestore();
 });
 
-test('with only one node, an unanswered read stays there', () => {
+test('with only one node, an unanswered read is neither cancelled nor sent again', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'greeting' });
   bench.welcome('a:1');
@@ -215,7 +215,7 @@ test('a pause of the client is not mistaken for a silence of the nodes', () => {
   expect(bench.result(write)).toBeUndefined();
 });
 
-test('after a delay of the client, a node that seems dead gets one more chance, and is then abandoned', () => {
+test('if the timer of the client fires late, a silent node gets a little more time before it is disconnected', () => {
   const bench = EngineBench.threeNodes();
   // Shortly before the time limit for an unanswered ping.
   bench.pass(4_499);
@@ -239,7 +239,7 @@ test('a busy node that accepts a connection late is not connected to again, whic
   expect(bench.sentTo('a:1')).toEqual([`read ${read}`]);
 });
 
-test('an answer that arrived during a pause of the client counts, and without one the request times out', () => {
+test('after a client is paused past the deadlines, a read whose answer has arrived succeeds and the others time out', () => {
   const bench = EngineBench.threeNodes();
   const [read, another] = [bench.submit(READ, 1_000), bench.submit(READ, 1_000)];
   const unsent = bench.engine.submit(WRITE, 1_000, bench.now);
@@ -281,7 +281,7 @@ test('an endpoint that accepts the connection but sends no hello is abandoned af
   expect(bench.hangUps).toEqual([1]);
 });
 
-test('the delays start from the beginning after a working connection, and not after one that closed at once', () => {
+test('the reconnect delay is reset after a connection that worked, and grows after one that closed at once', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false, random: () => 0.999 });
   bench.submit({ kind: 'greeting' }, 60_000);
   const redialAfter = (livedMs: number): number => {
@@ -296,7 +296,7 @@ test('the delays start from the beginning after a working connection, and not af
   expect([0, 0, 0, 1_001, 0].map(redialAfter)).toEqual([25, 50, 100, 25, 50]);
 });
 
-test('the client stays with the first cluster: another one is disconnected, and next time gets the expected cluster id', () => {
+test('a node of another cluster than the first is disconnected, and the next hello to it names the expected cluster', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false });
   const greeting = bench.submit({ kind: 'greeting' });
   bench.welcome('a:1');
@@ -319,7 +319,7 @@ test('if all endpoints refuse permanently, the call fails at once with WRONG_CLU
   expect([greeting, write].map((id) => bench.result(id))).toEqual(Array(2).fill('WRONG_CLUSTER not-applied'));
 });
 
-test('while an endpoint has not refused, the call fails with UNAVAILABLE, and the message names the refusals', () => {
+test('if one endpoint is in the wrong cluster and one is down, the call fails with UNAVAILABLE and names both causes', () => {
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false, clusterId: 'mine' });
   const write = bench.submit(WRITE, 1_000);
   bench.welcome('a:1', { clusterId: 'theirs' });
@@ -329,7 +329,7 @@ test('while an endpoint has not refused, the call fails with UNAVAILABLE, and th
   expect(bench.error(write).message).toMatch(/a:1: .* belongs to cluster theirs.*b:1: connect ECONNREFUSED/);
 });
 
-test('if another cluster has replaced the expected one, unreachable former members do not hide that from the caller', () => {
+test('if another cluster has replaced the expected one, calls fail with WRONG_CLUSTER although old members are down', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
   bench.submit({ kind: 'greeting' });
   bench.welcome('a:1');
@@ -354,7 +354,7 @@ test('a malformed frame closes its connection, and the endpoint is tried again s
   expect(bench.sentTo('a:1')).toEqual([`read ${read}`]);
 });
 
-test('information about the cluster is used at once: a leader that returned gets requests again', () => {
+test('a node that reconnects and reports in its hello that it is the leader gets the next write', () => {
   const bench = EngineBench.threeNodes();
   bench.cut('a:1');
   bench.say('b:1', newLeader(2, null));
@@ -364,7 +364,7 @@ test('information about the cluster is used at once: a leader that returned gets
   expect(bench.sentTo('a:1')).toEqual([`write ${write}`]);
 });
 
-test('a node that does not serve yet says when to return, and is not connected to earlier', () => {
+test('if a starting node refuses a connection with retryAfterMs, the client reconnects only after that time', () => {
   const bench = new EngineBench({ seeds: ['a:1'], discover: false });
   bench.submit({ kind: 'greeting' }, 60_000);
   bench.engine.opened(bench.connection('a:1'));
@@ -394,9 +394,9 @@ function numbersOf(messages: readonly ClientMessage[]): readonly (readonly numbe
   );
 }
 
-describe('a disconnected leader', () => {
+describe('a leader that has been replaced', () => {
   const session = { type: 'sessionOpen', revision: 1, session: 9n } as const;
-  test('loses its requests to the next leader as soon as that is known, and writes keep their numbers and order', () => {
+  test('loses its open requests to the new leader if it is silent, and writes keep their sequence numbers and order', () => {
     const bench = EngineBench.threeNodes({ sessions: true });
     const first = bench.submit({ kind: 'write', operation: putOf(1) });
     bench.say('a:1', { type: 'written', id: first + 1, term: 1, reply: session });

@@ -91,7 +91,7 @@ test('of two writes that were refused together, the earlier one is repeated firs
   expect(putsTo(bench, ...ALL)).toEqual(['a=1', 'a=2']);
 });
 
-test('a write that waits for a session number does not block writes that have one and that it is waiting for', () => {
+test('if the first of three refused writes to a key needs a new sequence number, all three still succeed', () => {
   const bench = withSession();
   const ids = ['1', '2', '3'].map((value) => bench.submit(put('a', value)));
   const [one = 0, two = 0, three = 0] = ids;
@@ -117,7 +117,7 @@ test('only later writes to the same key wait for a write that is still with the 
   expect(putsTo(bench, 'b:1')).toEqual(['a=2']);
 });
 
-test('a write that waits for an earlier one is not overtaken by new writes when that one is repeated', () => {
+test('after a reconnect, a refused write, one that waited for it and a new one to the same key are sent in order', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.say('a:1', failed(one, 'OVERLOADED'));
@@ -130,7 +130,7 @@ test('a write that waits for an earlier one is not overtaken by new writes when 
   expect(putsTo(bench, 'a:1')).toEqual(['a=1', 'a=2', 'a=3']);
 });
 
-test('writes that wait for an earlier one cause no work, however many there are', () => {
+test('a thousand writes that wait behind a refused one are not checked again when other writes are sent', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.say('a:1', failed(one, 'OVERLOADED'));
@@ -153,7 +153,7 @@ test('many writes that were refused together are repeated without a round trip f
   expect(putsTo(bench, ...ALL)).toEqual(values.map((value) => `a=${value}`));
 });
 
-test('if only other nodes reach the leader, all writes go through one of them without waiting for each other', () => {
+test('if the client cannot reach the leader, writes to a key go through one follower without waiting for each other', () => {
   const bench = withSession();
   bench.cut('a:1');
   bench.say('b:1', written(bench.submit(put('a', '1'))));
@@ -162,7 +162,7 @@ test('if only other nodes reach the leader, all writes go through one of them wi
   expect(putsTo(bench, 'b:1')).toEqual(['a=2', 'a=3', 'a=4']);
 });
 
-test('a write does not wait for an earlier one that has no room until its own reply is acknowledged', () => {
+test('if a write is refused for lack of reply space and a later one to its key is interrupted, only the later is resent', () => {
   const bench = withSession();
   const one = bench.submit(put('a', '1'));
   bench.submit(put('a', '2'));

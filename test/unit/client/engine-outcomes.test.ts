@@ -77,7 +77,7 @@ test('a refused request is not sent to the same node again while there is anothe
   expect(bench.sentTo('b:1')).toEqual([`write ${write}`]);
 });
 
-test('an overloaded leader gets the time that it requests, and no other node is asked to forward the write', () => {
+test('a write that an overloaded leader refuses is sent to the same leader after retryAfterMs, and to no other node', () => {
   const bench = EngineBench.threeNodes({ random: () => 0 });
   const write = bench.submit(WRITE);
   bench.forgetSent();
@@ -118,7 +118,7 @@ test('the interval between attempts increases to half a second, with a random de
   expect(attemptsIn4s(0.5)).toBe(19);
 });
 
-test('a new leader ends the delays of requests that were refused for lack of a leader', () => {
+test('a write that was refused with NO_QUORUM is repeated at once when a new leader is reported', () => {
   const bench = EngineBench.threeNodes({ random: () => 0.999 });
   bench.say('a:1', newLeader(1, null));
   const write = bench.submit(WRITE);
@@ -149,7 +149,7 @@ test('a TIMEOUT from a node ends a call, because the time of the caller is up as
   expect(bench.result(read)).toBe('TIMEOUT not-applied');
 });
 
-test('a write that was sent once, and finds no room later, is not reported as never sent', () => {
+test('a read that finds no free connection for its retry fails with a message that says how long it waited', () => {
   const bench = new EngineBench();
   bench.submit({ kind: 'greeting' });
   for (const address of ALL) bench.welcomeWith(address, { inFlightMax: 1 });
@@ -161,7 +161,7 @@ test('a write that was sent once, and finds no room later, is not reported as ne
   expect(bench.error(read).message).toBe('the request waited 2000 ms for its turn on a connection');
 });
 
-test('a timeout that is longer than the maximum of the nodes is used completely', () => {
+test('a read that a node ends with TIMEOUT long before the deadline of the caller is sent to another node', () => {
   const bench = EngineBench.threeNodes();
   const read = bench.submit(READ, 300_000);
   bench.passAlive(60_000);
@@ -171,7 +171,7 @@ test('a timeout that is longer than the maximum of the nodes is used completely'
   expect(bench.sentTo('b:1')).toEqual([`read ${read}`]);
 });
 
-test('without any answer, a write has the result TIMEOUT unknown, and the node is told to cancel it', () => {
+test('an unanswered write fails with TIMEOUT and an unknown outcome, and the node is told to cancel it', () => {
   const bench = EngineBench.threeNodes();
   const write = bench.submit(WRITE, 300);
   bench.passAlive(299);
@@ -182,7 +182,7 @@ test('without any answer, a write has the result TIMEOUT unknown, and the node i
   bench.say('a:1', written(write));
 });
 
-test('the node gets the remaining time, slightly reduced', () => {
+test('the timeout that is sent with a request is slightly less than the time left until its deadline', () => {
   const bench = EngineBench.threeNodes();
   bench.submit(WRITE, 1_000);
   const [write] = bench.framesTo('a:1').flat();

@@ -64,7 +64,7 @@ test.for<readonly [string, Operation, Operation]>([
   expect(writesTo(bench)).toEqual([`write ${one}`]);
 });
 
-test('a refused write waits for the answer to a later one that is in progress', () => {
+test('a refused write is not repeated until later writes to the same key have been answered', () => {
   const bench = EngineBench.threeNodes();
   const one = bench.submit(write(putA));
   const [two, three] = [bench.submit(write(deleteA)), bench.submit(write(putA))];

@@ -15,7 +15,7 @@ import { failed, LIMITS, written } from './scripted-node.ts';
 import { LINK_BYTES_MAX, WAITING_MAX } from '../../../src/client/engine/rules/timing.ts';
 import { bytesOf } from '../../../src/client/engine/rules/work.ts';
 
-test('all requests of a turn are sent in one frame, in their order', () => {
+test('requests that are submitted together are sent in one frame, in their order', () => {
   const bench = EngineBench.threeNodes();
   const ids = [WRITE, READ, WRITE].map((work) => bench.engine.submit(work, 5_000, bench.now));
   bench.drain();
@@ -57,7 +57,7 @@ test('when any node reports a leader with a higher term, requests go to that one
   expect(bench.sentTo('c:1')).toEqual([`write ${write}`]);
 });
 
-test('if the leader reports that it no longer leads, any node gets the requests', () => {
+test('if the leader reports that it no longer leads, writes are spread over the nodes', () => {
   const bench = EngineBench.threeNodes();
   bench.say('a:1', newLeader(1, null));
   expect(bench.engine.status().leader).toBeNull();
@@ -129,7 +129,7 @@ test('the connection to a removed node is kept until a member is connected', () 
   expect(bench.hangUps).toEqual([bench.connection('d:1')]);
 });
 
-test('a node that has just started and does not know the other members closes no connections', () => {
+test('the client keeps its connections if a restarted node reports members without their addresses', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
   bench.submit({ kind: 'greeting' });
   bench.welcome('a:1', { topology: topology(1, 'n2') });
@@ -145,7 +145,7 @@ test('a node that has just started and does not know the other members closes no
   expect(bench.hangUps).toEqual([]);
 });
 
-test('a short program does not look up the addresses of members that it did not specify', () => {
+test('the client connects to discovered members only after 250 ms, so a short-lived program never does', () => {
   const bench = new EngineBench({ seeds: ['a:1'] });
   bench.submit({ kind: 'greeting' });
   bench.welcome('a:1', { topology: topology(1, 'n4', ['a:1', 'd:1']) });
@@ -187,7 +187,7 @@ test('two addresses of one node need only one connection, and the second is used
   expect(bench.dials.map(({ address }) => address)).toEqual(['a:1', 'alias:1', 'alias:1']);
 });
 
-test('nodes that have exchanged their addresses are all connected again', () => {
+test('if two nodes swap their addresses, the client reconnects to both', () => {
   const bench = EngineBench.threeNodes();
   bench.cut('b:1');
   bench.cut('c:1');
@@ -255,7 +255,7 @@ test('writes that wait for a busy leader do not delay local reads', () => {
   expect(bench.result(waiting)).toBeUndefined();
 });
 
-test('the bytes in progress are limited too, and more strictly until the first answer has arrived', () => {
+test('the client limits the unanswered bytes on a connection, more strictly until the first answer has arrived', () => {
   const bench = EngineBench.threeNodes();
   const large = { kind: 'write', operation: new Uint8Array(1024 * 1024) } as const;
   const [first] = Array.from({ length: 20 }, () => bench.engine.submit(large, 5_000, bench.now));
@@ -265,7 +265,7 @@ test('the bytes in progress are limited too, and more strictly until the first a
   expect(bench.sentTo('a:1')).toHaveLength(7);
 });
 
-test('a full queue refuses requests at once with a specific error and a time to return', () => {
+test('a full request queue refuses a request at once with OVERLOADED and retryAfterMs', () => {
   const bench = new EngineBench();
   const ids = Array.from({ length: 16_385 }, () => bench.engine.submit(WRITE, 5_000, bench.now));
   bench.drain();
@@ -283,7 +283,7 @@ test('a request that exceeds the limit of the node is refused without sending it
   expect(bench.sentTo('a:1')).toEqual([]);
 });
 
-test('a full queue accepts deletions in their order, and renewals before everything else', () => {
+test('a full request queue still accepts deletions and renewals, and sends the renewals first', () => {
   const bench = new EngineBench();
   const first = bench.engine.submit(WRITE, 5_000, bench.now);
   for (let count = 1; count < 16_385; count += 1) bench.engine.submit(WRITE, 5_000, bench.now);
@@ -295,7 +295,7 @@ test('a full queue accepts deletions in their order, and renewals before everyth
   expect(bench.sentTo('a:1').slice(0, 2)).toEqual([`write ${renew}`, `write ${first}`]);
 });
 
-test('renewals have separate places on a connection that is full of slow requests', () => {
+test('renewals are sent even if slow requests have used up the in-flight limit of the connection', () => {
   const bench = EngineBench.threeNodes({}, { ...LIMITS, inFlightMax: 2 });
   for (const work of [READ, READ, READ]) bench.submit(work);
   bench.forgetSent();
@@ -305,7 +305,7 @@ test('renewals have separate places on a connection that is full of slow request
 
 const EMPTY = { kind: 'write', operation: new Uint8Array(0) } as const;
 
-test('a renewal does not wait for the answers to large writes either', () => {
+test('a renewal is sent at once while large writes are waiting for their answers', () => {
   const bench = onQuickLine();
   const large = { kind: 'write', operation: new Uint8Array(LINK_BYTES_MAX / 8 - bytesOf(EMPTY)) } as const;
   for (let count = 0; count < 20; count += 1) bench.submit(large);
@@ -313,7 +313,7 @@ test('a renewal does not wait for the answers to large writes either', () => {
   expect(bench.sentTo('a:1').at(-1)).toBe(`write ${renewal}`);
 });
 
-test('a queue that is full of requests that are never refused still accepts a renewal', () => {
+test('a request queue that is too full even for deletions still accepts a renewal', () => {
   const bench = new EngineBench();
   while (bench.engine.openRequests < 2 * WAITING_MAX) bench.engine.submit(DELETE, 5_000, bench.now);
   const [refused, renewal] = [DELETE, RENEWAL].map((work) => bench.engine.submit(work, 5_000, bench.now));
@@ -322,7 +322,7 @@ test('a queue that is full of requests that are never refused still accepts a re
   expect(bench.result(renewal ?? 0)).toBeUndefined();
 });
 
-test('a hold delays later writes, and a newer hold does not extend that', () => {
+test('holdWrites delays later writes but not reads, and a second hold does not delay the writes of the first', () => {
   const bench = EngineBench.threeNodes();
   bench.forgetSent();
   const first = bench.engine.holdWrites();

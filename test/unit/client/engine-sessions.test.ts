@@ -61,7 +61,7 @@ function withSession(limits = LIMITS): EngineBench {
 }
 
 describe('a session', () => {
-  it('is opened once with the first write, later writes use it in order, and reads do not wait for it', () => {
+  it('is opened once by the first write, and the waiting writes are then sent with consecutive sequence numbers', () => {
     const bench = EngineBench.threeNodes({ sessions: true });
     const ids = [bench.submit(INCREMENT), bench.submit(INCREMENT), bench.submit(INCREMENT)];
     expect(writesTo(bench, 'a:1')).toEqual([`${(ids[0] ?? 0) + 1} 0/0 sessionOpen`]);
@@ -69,7 +69,7 @@ describe('a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual(ids.map((id, at) => `${id} 9/${at + 1} increment`));
   });
 
-  it('has a limited number of open writes: others wait for a number, and requests that need none pass them', () => {
+  it('limits the number of open writes: further writes wait, and reads are still sent', () => {
     const bench = withSession({ ...LIMITS, inFlightMax: 2 * WINDOW_MAX });
     for (let count = 0; count < WINDOW_MAX + 500; count += 1)
       bench.engine.submit(INCREMENT, 5_000, bench.now);
@@ -79,7 +79,7 @@ describe('a session', () => {
     expect(bench.sentTo('a:1')).toHaveLength(1);
   });
 
-  it('abandons a write with an unknown result for a write that can be sent, not for one that would still have to wait', () => {
+  it('with no free sequence numbers keeps a write with an unknown result if the next write cannot be sent yet', () => {
     const bench = withSession();
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -95,7 +95,7 @@ describe('a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([]);
   });
 
-  it('contains with each write which replies can be deleted', () => {
+  it('tells the cluster with each write which earlier replies it can delete', () => {
     const bench = withSession();
     const [second, third] = [bench.submit(INCREMENT), bench.submit(INCREMENT)];
     expect(writesTo(bench, 'a:1')).toEqual([
@@ -127,7 +127,7 @@ describe('a session', () => {
     expect(writesTo(bench, 'a:1')[0]).toMatch(/0\/0 sessionClose$/);
   });
 
-  it('is left open by a client with an unknown write, so that another client can find out its result', () => {
+  it('stays open if its client closes while the result of a write is unknown, so that another client can look it up', () => {
     const bench = withSession();
     bench.submit(INCREMENT);
     bench.forgetSent();
@@ -162,7 +162,7 @@ describe('a client that is refused a session because its caller has too many', (
     return { bench, first };
   }
 
-  it('continues without one, and reports that', () => {
+  it('sends its writes without a session, and shows the refusal in its status', () => {
     const { bench, first } = withoutSession();
     const second = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${first} 0/0 increment`, `${second} 0/0 increment`]);
@@ -182,7 +182,7 @@ describe('a client that is refused a session because its caller has too many', (
     expect(bench.error(first).details.operation).toBeUndefined();
   });
 
-  it('tries again later together with a write that does not wait for it, and then uses the session', () => {
+  it('asks for a session again with a later write, which does not wait for the answer, and then uses the session', () => {
     const { bench, first } = withoutSession();
     bench.say('a:1', counted(first));
     bench.passAlive(SESSION_AGAIN_MS - 1);
@@ -202,7 +202,7 @@ describe('a client that is refused a session because its caller has too many', (
   });
 });
 
-it('a session with another TTL is opened with that TTL, and renewed three times within it', () => {
+it('a session with a custom TTL is opened with that TTL, and renewed after a third of it', () => {
   const bench = EngineBench.threeNodes({ sessions: true, sessionTtlMs: 600 });
   const first = bench.submit(INCREMENT);
   expect(bench.framesTo('a:1').flat()).toMatchObject([
@@ -218,7 +218,7 @@ it('a session with another TTL is opened with that TTL, and renewed three times 
   expect(writesTo(bench, 'a:1')).toEqual([expect.stringMatching(/0\/0 sessionRenew$/)]);
 });
 
-it('a client without reachable nodes continues to try renewals, and sleeps in between', () => {
+it('a client that reaches no node sleeps between its attempts to renew the session instead of spinning', () => {
   const bench = withSession();
   for (const address of ['a:1', 'b:1', 'c:1']) bench.cut(address);
   let turns = 0;
@@ -231,7 +231,7 @@ it('a client without reachable nodes continues to try renewals, and sleeps in be
 });
 
 describe('a write in a session', () => {
-  it('that was interrupted is repeated under its number, and answered', () => {
+  it('is repeated with the same sequence number if its connection breaks, and succeeds', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 9/2 back 1 increment`]);
@@ -270,7 +270,7 @@ describe('a write in a session', () => {
     expect([...writesTo(bench, 'b:1'), ...writesTo(bench, 'c:1')]).toContain(`${id} 9/2 back 1 increment`);
   });
 
-  it('that is unknown when its time is up contains its id for resolving it, and its reply is kept', () => {
+  it('that times out with an unknown result reports its id, and its reply is not acknowledged until it is resolved', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -316,7 +316,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 10/1 increment`]);
   });
 
-  it('that was sent twice keeps its number if its reply has no room, because it may still arrive under it', () => {
+  it('that was sent twice keeps its sequence number if refused for lack of reply space, as the first copy may arrive', () => {
     const bench = withSession();
     const id = bench.submit(INCREMENT);
     bench.cut('a:1');
@@ -334,7 +334,7 @@ describe('a write in a session', () => {
   it.each([
     ['for disk space', 'NO_SPACE'],
     ['until a node has time', 'OVERLOADED'],
-  ] as const)('that waits %s keeps no number: those that come later need one', (_, code) => {
+  ] as const)('that waits %s frees its sequence number for later writes', (_, code) => {
     const bench = withSession();
     const id = bench.submit(INCREMENT, 600_000);
     const details = { retryAfterMs: 60_000 };
@@ -352,7 +352,7 @@ describe('a write in a session', () => {
     ]);
   });
 
-  it('that waits for disk space keeps no number while it cannot be repeated, because hundreds of them would use up all numbers', () => {
+  it('still gets a sequence number while hundreds of writes that were refused for disk space wait for a retry', () => {
     const bench = withSession({ ...LIMITS, inFlightMax: 2 * WINDOW_MAX });
     const full = { type: 'failed', code: 'NO_SPACE', message: 'full', outcome: 'not-applied' } as const;
     for (let count = 0; count < 2 * WINDOW_MAX; count += 1) bench.engine.submit(INCREMENT, 60_000, bench.now);
@@ -383,7 +383,7 @@ describe('a write in a session', () => {
     });
   });
 
-  it('waits for room if too many are unsettled, and the oldest unknown ones are abandoned for it', () => {
+  it('that needs a sequence number when none is free makes the client give up the oldest unknown write', () => {
     const bench = withSession();
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -400,7 +400,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')[0]).toMatch(/9\/1002 back 2 increment$/);
   });
 
-  it('is not blocked by large replies to unknown writes, which are abandoned when the cluster needs the room', () => {
+  it('that is refused for lack of reply space is repeated, and gives up the replies to earlier unknown writes', () => {
     const bench = withSession();
     const unknown = bench.submit(INCREMENT, 400);
     bench.pass(400);
@@ -413,7 +413,7 @@ describe('a write in a session', () => {
     expect(writesTo(bench, 'a:1')).toEqual([`${id} 9/4 back 1 increment`]);
   });
 
-  it('whose reply has no room is finally repeated by itself, under a number that allows the others to be acknowledged', () => {
+  it('that is refused twice for lack of reply space is repeated alone, and acknowledges all earlier replies', () => {
     const bench = withSession();
     const [a = 0, b = 0, c = 0, d = 0] = [1, 2, 3, 4].map(() => bench.submit(INCREMENT));
     bench.forgetSent();
@@ -450,7 +450,7 @@ it('while no session can be opened, the caller gets the error of the nodes, and 
   expect(bench.result(id)).toBe('NO_QUORUM not-applied');
 });
 
-it('a write that waits for a session was not applied, whatever happened to the request for one', () => {
+it('a write that fails while it waits for a session is reported as not applied, even if the connection broke', () => {
   const bench = EngineBench.threeNodes({ sessions: true });
   const id = bench.submit(INCREMENT, 1_000);
   bench.cut('a:1');
@@ -462,7 +462,7 @@ it('a write that waits for a session was not applied, whatever happened to the r
   expect(hasty.result(once)).toBe('UNAVAILABLE not-applied');
 });
 
-it('while a node delays the request for a session because it has no leader, the caller gets that reason', () => {
+it('a write that waits for a session at a node without a leader fails with NO_QUORUM at its deadline', () => {
   const bench = EngineBench.threeNodes({ sessions: true });
   const id = bench.submit(INCREMENT, 1_000);
   bench.say('a:1', newLeader(1, null));

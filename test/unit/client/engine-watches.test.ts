@@ -46,7 +46,7 @@ test('a watch whose connection breaks continues at another node after the last r
   expect(told(bench.news)).toEqual(['progress 4', 'changes 7', 'changes 9']);
 });
 
-test('an idle watch continues from the progress that its node reported, so that compaction does not overtake it', () => {
+test('after a broken connection, an idle watch resumes after the last revision that its node reported as progress', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const { address, message } = asked(bench);
@@ -55,7 +55,7 @@ test('an idle watch continues from the progress that its node reported, so that 
   expect(asked(bench).message.from).toBe(9_001);
 });
 
-test('a node that is behind does not make the watch go back', () => {
+test('a progress report from a lagging node does not move a watch back to an earlier revision', () => {
   const bench = EngineBench.threeNodes();
   bench.watch({ from: 50 });
   const first = asked(bench);
@@ -65,7 +65,7 @@ test('a node that is behind does not make the watch go back', () => {
   expect(asked(bench).message.from).toBe(50);
 });
 
-test('an incomplete revision does not keep its whole frame in memory', () => {
+test('the first part of a split revision is copied, so that its whole frame does not stay in memory', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const { address, message } = asked(bench);
@@ -82,7 +82,7 @@ test('an incomplete revision does not keep its whole frame in memory', () => {
   expect(memory[1]).toBe(frameOf(1));
 });
 
-test('the parts of a revision are delivered at once, and after an interruption it starts from its beginning', () => {
+test('a revision that arrives in parts is delivered as one batch, and is requested again in full if interrupted', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const first = asked(bench);
@@ -132,7 +132,7 @@ test('a node that announces its stop is left at once', () => {
   expect(asked(bench).address).not.toBe(address);
 });
 
-test('a node without a leader is left, and nodes with one are preferred', () => {
+test('a watch that is refused with NO_QUORUM moves to a node that knows a leader', () => {
   const bench = EngineBench.threeNodes();
   bench.watch();
   const first = asked(bench);
@@ -148,7 +148,7 @@ test('watches are distributed over the nodes', () => {
   expect(ADDRESSES.map((address) => bench.sentTo(address).length)).toEqual([3, 3, 3]);
 });
 
-test('if its history was removed, the watch ends with its position and the beginning of the remaining history', () => {
+test('a watch whose history was compacted ends with COMPACTED, its own revision and the oldest available one', () => {
   const bench = EngineBench.threeNodes();
   bench.watch({ from: 7 });
   const { address, message } = asked(bench);
@@ -161,7 +161,7 @@ test('if its history was removed, the watch ends with its position and the begin
   expect(ended.error.message).toMatch(/revision 7.*snapshot/u);
 });
 
-test('a watch that no node accepts in time ends, and an accepted one has no time limit', () => {
+test('a watch that no node accepts in time fails, and one that was accepted survives an outage past its timeout', () => {
   const bench = EngineBench.threeNodes();
   bench.watch({}, 2_000);
   const { address, message } = asked(bench);
@@ -180,17 +180,20 @@ test('a watch that no node accepts in time ends, and an accepted one has no time
 test.each([
   { progressMs: 1_500, patienceMs: 4_500, why: 'three silent progress times' },
   { progressMs: 100, patienceMs: 3_000, why: 'three seconds at least, as it may only be busy' },
-])('a running node that has lost the watch is left after $why', ({ progressMs, patienceMs }) => {
-  const bench = EngineBench.threeNodes();
-  bench.watch({ progressMs });
-  const { address } = asked(bench);
-  bench.passAlive(patienceMs - 100);
-  expect(bench.sentTo(address)).toEqual([]);
-  bench.passAlive(200);
-  expect(asked(bench).address).not.toBe(address);
-});
+])(
+  'a watch that gets nothing from a responsive node moves to another node after $why',
+  ({ progressMs, patienceMs }) => {
+    const bench = EngineBench.threeNodes();
+    bench.watch({ progressMs });
+    const { address } = asked(bench);
+    bench.passAlive(patienceMs - 100);
+    expect(bench.sentTo(address)).toEqual([]);
+    bench.passAlive(200);
+    expect(asked(bench).address).not.toBe(address);
+  },
+);
 
-test('a node gets credit for consumed events only', () => {
+test('a watch allows its node to send more bytes only when the caller has consumed events', () => {
   const bench = EngineBench.threeNodes();
   const watch = bench.watch();
   const { address, message } = asked(bench);

@@ -38,7 +38,7 @@ function refuseAll(bench: EngineBench): void {
   }
 }
 
-test('during an outage, a request that times out does not cause checks of the others', () => {
+test('during an outage, the timeout of one request does not make the client scan all the others', () => {
   const bench = EngineBench.threeNodes();
   for (const address of NODES) bench.cut(address);
   for (let count = 0; count < MANY; count += 1) bench.engine.submit(READ, 1_000 + count, bench.now);
@@ -49,7 +49,7 @@ test('during an outage, a request that times out does not cause checks of the ot
   expect(bench.settled.size).toBe(101);
 });
 
-test('requests that can be repeated do not cause checks of those that wait longer', () => {
+test('repeating the requests whose retry delay is over does not make the client scan those that still wait', () => {
   let chance = 0;
   const random = (): number => (chance = (chance + 1 / MANY) % 1);
   const bench = EngineBench.threeNodes({ random }, ROOMY);
@@ -62,7 +62,7 @@ test('requests that can be repeated do not cause checks of those that wait longe
   expect(idsSentTo(bench, 'b:1').length + idsSentTo(bench, 'c:1').length).toBeGreaterThan(100);
 });
 
-test('a refused write is repeated without a check of the writes to other keys', () => {
+test('repeating a refused write does not make the client scan the writes to other keys', () => {
   const bench = EngineBench.threeNodes({}, ROOMY);
   for (let count = 0; count < 1_000; count += 1) {
     const put = { type: 'put', key: Buffer.from(`key ${count}`), value: Buffer.from('1') } as const;

@@ -52,7 +52,7 @@ test('every kind of write accepts a fence, and the refusal names the current hol
   });
 });
 
-test('a write that is refused by a fence gets an error with its own ticket', async () => {
+test('a write with the wrong fencing token gets an error that names its own token and the current one', async () => {
   await withHolder(async (db, _held, fence) => {
     const message =
       'the fencing token of the write is missing or stale: the current token is 2; the write had ~lock/jobs#0000000000000003';
@@ -104,7 +104,7 @@ test('a repeated request that removes a fence does not remove a newer one', asyn
   expect(left).toEqual(['~lock/others#']);
 });
 
-test('any program that gets a grant can verify it', async () => {
+test('verify tells whether a fencing token is that of the current lock holder', async () => {
   await withHolder(async (db, held, waits) => {
     expect(await db.verify(held)).toEqual({ holds: true, current: 2 });
     expect(await db.verify(waits)).toEqual({ holds: false, current: 2 });

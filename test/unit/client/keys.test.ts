@@ -15,7 +15,7 @@ test.each([
   [bytes(0xc0, 0x80), '\udcc0\udc80'],
   [bytes(0xed, 0xa0, 0x80), '\udced\udca0\udc80'],
   [bytes(0xe2, 0x82, 0x61), '\udce2\udc82a'],
-])('the key %o is the text %j, and back', (key, text) => {
+])('the key %o is converted to the text %j and back to the same bytes', (key, text) => {
   expect(keyText(key)).toBe(text);
   expect(keyBytes(text, undefined)).toEqual(key);
 });

@@ -72,7 +72,7 @@ test('a lease is renewed three times within its TTL until it is revoked', async 
   expect(cluster.ended).toBe(1);
 });
 
-test('a failed renewal is repeated, and if none succeeds in time the lease is considered lost before it can end', async () => {
+test('a failed renewal is repeated, and if none succeeds within the TTL the lease is reported as lost', async () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
   await cluster.pass(1_500);
@@ -100,7 +100,7 @@ test('the TTL begins when a renewal is sent, not when it is answered', async () 
   expect(lease.lost.aborted).toBe(true);
 });
 
-test('after a late answer the lease is kept, and the next renewal is sent at once', async () => {
+test('if a renewal is answered late but within the TTL, the lease is kept and the next renewal is sent at once', async () => {
   const cluster = new Cluster();
   // The possible duration of a failover.
   cluster.answerMs = 2_200;
@@ -111,7 +111,7 @@ test('after a late answer the lease is kept, and the next renewal is sent at onc
   expect([cluster.renewals.slice(0, 2), lease.lost.aborted]).toEqual([[1_000, 3_201], false]);
 });
 
-test('the same applies to a lease that was granted late', async () => {
+test('if a grant is answered late but within the TTL, the lease is kept and the first renewal is sent at once', async () => {
   const cluster = new Cluster();
   cluster.time = 2_200;
   const lease = cluster.hold(3_000, 0);
@@ -129,7 +129,7 @@ test('a lease that the cluster has ended is lost at once', async () => {
   expect(cluster.revoked).toBe(0);
 });
 
-test('a program that was paused for longer than the TTL is notified of the loss without a request', async () => {
+test('after a pause that is longer than the TTL, the lease is reported as lost and no renewal is sent', async () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
   cluster.time = 60_000;
@@ -138,7 +138,7 @@ test('a program that was paused for longer than the TTL is notified of the loss 
   expect(lease.lost.reason).toMatchObject({ code: 'TIMEOUT' });
 });
 
-test('also if it asks right after the pause, before the timer runs', () => {
+test('a lease that is checked right after a pause as long as its TTL is reported as lost before its timer runs', () => {
   const cluster = new Cluster();
   const lease = cluster.hold(3_000);
   cluster.time = 2_999;

@@ -20,7 +20,7 @@ async function keysOf(entries: AsyncIterable<Entry<unknown>>): Promise<readonly 
   return keys;
 }
 
-test('in a namespace keys have no prefix, and outside of it they do', async () => {
+test('a namespace adds its prefix to the stored keys, and removes it from the keys that it returns', async () => {
   await withStore(async (db) => {
     const settings = db.namespace('settings/');
     await settings.put('a', 'one');
@@ -47,7 +47,7 @@ test('no range reaches outside its namespace, however it is written', async () =
   });
 });
 
-test('transactions and transact use the prefix and the codec', async () => {
+test('txn and transact apply the prefix of the namespace and the codec', async () => {
   await withStore(async (db) => {
     const settings = db.namespace('s/').withCodec(json<Settings>());
     const { succeeded, results } = await settings.txn({
@@ -92,7 +92,7 @@ test('a value that JSON cannot represent is refused, and nothing is written', as
   });
 });
 
-test('the types follow from the codec', () => {
+test('the TypeScript types of put, scan and entries use the value type of the codec', () => {
   expectTypeOf<Parameters<Keyspace<Settings, Settings>['put']>[1]>().toEqualTypeOf<Settings>();
   expectTypeOf<Entry<Settings>['value']>().toEqualTypeOf<Settings>();
   expectTypeOf<ReturnType<Keyspace<Settings, Settings>['scan']>>().toEqualTypeOf<

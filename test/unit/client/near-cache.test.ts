@@ -28,7 +28,7 @@ test('a cache contains the existing keys and all later writes, and knows its rev
   });
 });
 
-test('the reported age of a cache is never too low for a missing write', async () => {
+test('while a cache lacks a write, its reported age reaches back to before that write', async () => {
   await withStore(async (db, store) => {
     await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
     const completeAt = (): number => performance.now() - cache.ageMs;
@@ -48,7 +48,7 @@ test('the reported age of a cache is never too low for a missing write', async (
   });
 });
 
-test('the age counts from the request, however late the answer is', async () => {
+test('the age of a cache counts from when its freshness check was sent, not from when it was answered', async () => {
   await withStore(async (db, store) => {
     await using cache = await db.cache({ prefix: '' }, { confirmMs: 100 });
     store.tellsWatches = false;
@@ -91,7 +91,7 @@ test('filling a cache uses its own timeoutMs, not the one of the connection', as
   expect(cache.size).toBe(0);
 });
 
-test('a reader of changes gets the newest ones, however many there were', async () => {
+test('a loop over the changes of a cache sees values in order, and ends up with the newest one', async () => {
   await withStore(async (db) => {
     const cache = await db.withCodec(json<number>()).cache({ prefix: 'n' });
     const seen: number[] = [];
@@ -119,7 +119,7 @@ test('a closed cache returns nothing, not even entries that it had already sorte
   });
 });
 
-test('a closed cache throws an error instead of becoming stale, also for keys outside its range', async () => {
+test('a cache throws INVALID_ARGUMENT for keys outside its range, and CLOSED after it is closed', async () => {
   await withStore(async (db) => {
     const cache = await db.cache({ start: 'b', end: 'd' });
     for (const key of ['a', 'd']) {

@@ -11,7 +11,7 @@ function request(id: number): Request {
   return newRequest(id, { kind: 'greeting' }, 1_000, 0);
 }
 
-test('if the number of a long-lived request is still in use, it is skipped', () => {
+test('new request ids skip the table slot that a long-lived request still occupies', () => {
   const open = new OpenRequests();
   const ids = new RequestIds(ID_RANGES.requests);
   const patient = request(ids.take(open));
@@ -70,7 +70,7 @@ test('a timetable returns the earliest time and all due entries, after any chang
   expect(times.map((_, place) => timetable.at(place))).toEqual(times);
 });
 
-test('a request that leaves a lane keeps no reference to the others, which stay in order', () => {
+test('a request that is removed from a queue keeps no reference to the others, which stay in order', () => {
   const lane = new Lane();
   const [first, second, third] = [request(1), request(2), request(3)];
   for (const each of [first, second, third]) lane.push(each);
@@ -82,7 +82,7 @@ test('a request that leaves a lane keeps no reference to the others, which stay 
   expect([[...lane].map(({ id }) => id), lane.size]).toEqual([[2], 1]);
 });
 
-test('two lanes are served in the order of the requests, and a blocked one is not searched', () => {
+test('the read and write queues are served in order of arrival, and a blocked write queue is checked only once', () => {
   const [reads, writes] = [new Lane(), new Lane()];
   for (const [at, lane] of [writes, reads, writes, writes, reads, writes].entries()) {
     lane.push({ ...request(at), arrival: at });

@@ -38,7 +38,7 @@ test('requests beyond the capacity of the cluster are refused at once, and the o
   expect(count('OVERLOADED not-applied')).toBeGreaterThan(0.7 * ids.length);
 });
 
-test('only as many unanswered requests are moved to other nodes as can be repeated, and the others stay', () => {
+test('of many unanswered reads, only as many as the retry budget allows move to other nodes, and none is lost', () => {
   const bench = new EngineBench();
   bench.submit({ kind: 'greeting' });
   for (const address of ['a:1', 'b:1', 'c:1']) bench.welcomeWith(address, { inFlightMax: 4_000 });
@@ -64,7 +64,7 @@ test('a short outage of the cluster is not an overload, so requests wait until i
   expect(during.map((id) => bench.result(id)).filter((result) => result !== undefined)).toEqual([]);
 });
 
-test('many requests that a node refused at first are served when there is room, however many there are', () => {
+test('2,000 writes that are each refused once with OVERLOADED are all repeated and succeed', () => {
   const bench = EngineBench.threeNodes();
   const ids = Array.from({ length: 2_000 }, () => bench.engine.submit(WRITE, 5_000, bench.now));
   const refused = new Set<number>();

@@ -44,7 +44,7 @@ test('options are checked by name and type', () => {
   expectTypeOf<{ timeoutMS: number }>().not.toExtend<ConnectOptions>();
 });
 
-test('misspelt properties of a step do not compile', () => {
+test('misspelt properties of a transaction step do not compile', () => {
   type Guarded = readonly [{ put: 'a'; value: 'b'; ifRevision: 5 }, { get: 'a' }];
   type Misspelt = readonly [{ put: 'a'; value: 'b'; ifRevison: 5 }, { get: 'a' }];
   type Misplaced = readonly [{ delete: 'a'; ifAbsent: true }];

@@ -151,7 +151,7 @@ test('leaving the loop early cancels the page that was requested in advance', as
   expect(node.conversations[0]?.heard.at(-1)).toEqual({ type: 'cancel', id: reads[1]?.id });
 });
 
-test('a page that fails while the one before it is consumed fails only in the loop', async () => {
+test('if a prefetched page fails, the scan returns the entries of the current page and then throws the error', async () => {
   let pages = 0;
   await using node = await ScriptedNode.start({
     read: (message, to) => {

@@ -32,7 +32,7 @@ async function unheardOf(
   return await failureOf(ask({ signal: caller.signal }));
 }
 
-test('the result of a write without an answer can be requested: applied with its reply, or never applied', async () => {
+test('resolve reports an unanswered write as applied with its reply, or as not applied if it never arrived', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.increment('n');
@@ -51,7 +51,7 @@ test('the result of a write without an answer can be requested: applied with its
   expect((await db.get('n'))?.text()).toBe('6');
 });
 
-test('a lost refusal is returned with its reason, and writes with a known result cannot be resolved', async () => {
+test('resolve returns the reason for a refusal whose answer was lost, and rejects arguments without a write id', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.put('a', '1');
@@ -98,14 +98,14 @@ test('resolving a write of an expired session fails with an explanation and the 
   expect(await failureOf(db.resolve(doubtful))).toMatchObject(gone);
 });
 
-test('resolving a write of another caller fails with that reason again', async () => {
+test('resolve rethrows a SESSION_NOT_OWNED error that it is given', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const doubtful = fromFailure({ code: 'SESSION_NOT_OWNED', owner: 'token:before' });
   expect(await failureOf(db.resolve(doubtful))).toBe(doubtful);
 });
 
-test('leases of the SDK: keys are attached to them, returned with them, and deleted with them', async () => {
+test('keys that are put with a lease are listed with that lease, and deleted when it is revoked', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const lease = await db.lease({ ttlMs: 10_000 });
@@ -160,7 +160,7 @@ test('a held lease ends when the client is closed, and its keys are deleted at o
   await expect(db.lease({ ttlMs: 10_000 })).rejects.toMatchObject({ code: 'CLOSED' });
 });
 
-test('a lease whose time was already over when it was granted is not returned', async () => {
+test('a lease whose grant is answered after its TTL has passed is revoked and granted again', async () => {
   await using store = await StoreNode.start();
   let lateMs = 0;
   const platform = { ...nodePlatform, now: () => performance.now() + lateMs };
@@ -185,7 +185,7 @@ test('a lease that was being granted when the client was closed ends too', async
   for await (const lease of other.leases.list()) expect(lease).toBeUndefined();
 });
 
-test('a transaction without an answer was applied, or had nothing to do', async () => {
+test('resolve reports a transaction with a failed comparison as applied only if it has an otherwise branch', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.put('a', '1');
@@ -199,7 +199,7 @@ test('a transaction without an answer was applied, or had nothing to do', async 
   expect(await db.resolve(otherwise)).toMatchObject({ outcome: 'applied', result: { succeeded: false } });
 });
 
-test('an aborted grant returns the existing lease, and a lease that was to be held for the caller is revoked', async () => {
+test('an aborted leases.grant leaves its lease for resolve to find, and an aborted db.lease revokes its lease', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await db.put('a', '1');
@@ -222,7 +222,7 @@ test('an aborted grant returns the existing lease, and a lease that was to be he
   expect(await failureOf(db.resolve(kept))).toMatchObject({ code: 'SEQUENCE_ACKNOWLEDGED' });
 });
 
-test('if a lease is lost because the client is closed, no other one is granted', async () => {
+test('a lease that is requested while the client is closing is refused with CLOSED, and no lease remains', async () => {
   await using store = await StoreNode.start();
   const db = await connect(store.node.url);
   const lease = await db.lease({ ttlMs: 10_000 });

@@ -41,7 +41,7 @@ async function pair(first: Script, second: Script): Promise<Pair> {
   };
 }
 
-test('the calls of one turn are sent in one frame', async () => {
+test('calls that are made in the same tick are sent in one frame', async () => {
   await using node = await ScriptedNode.start(answering);
   await using db = await connect(node.url, { sessions: false });
   await Promise.all([db.put('a', '1'), db.put('b', '2'), db.get('a')]);
@@ -121,7 +121,7 @@ test('if the leader hangs with open sockets, reads are answered by other nodes b
   expect(one.reads).toHaveLength(1);
 });
 
-test('a slow node lets a call time out, and does not affect the next call', async () => {
+test('a call to a slow node times out, and the late answer does not affect the next call', async () => {
   let late: (() => void) | undefined;
   await using node = await ScriptedNode.start({
     write: (message, to) => {
@@ -159,7 +159,7 @@ test.each([
   expect(node.conversations).toHaveLength(2);
 });
 
-test('an answer of the wrong type is FRAME_INVALID, and refusals are returned unchanged without retries', async () => {
+test('an answer of the wrong type fails with FRAME_INVALID, and with retry: false a refusal is returned unchanged', async () => {
   await using node = await ScriptedNode.start({
     write: ({ id }, to) =>
       to.say({ type: 'written', id, term: 1, reply: { type: 'increment', revision: 2, value: 1n } }),

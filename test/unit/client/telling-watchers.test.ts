@@ -8,7 +8,7 @@ import { encodeWatchEvents } from '../../../src/wire/messages/watch-events.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { record, ScriptedNode, written } from './scripted-node.ts';
 
-test('the next request of a caller is sent before watchers are notified of its last one', async () => {
+test('if a write is answered together with its watch event, the next write is sent before the event is delivered', async () => {
   const order: string[] = [];
   const platform: Platform = {
     ...nodePlatform,
@@ -48,7 +48,7 @@ test('the next request of a caller is sent before watchers are notified of its l
   expect(order).toEqual(['a frame leaves', 'a frame leaves', 'a watcher hears']);
 });
 
-test('a closed client has notified all its watchers', async () => {
+test('when close has returned, the watch loops of the client have ended', async () => {
   // No node is reachable, so the call waits only for this.
   const db = await connect('quorate://127.0.0.1:1', { lazy: true });
   let isOver = false;

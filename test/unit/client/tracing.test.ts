@@ -41,7 +41,7 @@ test('the example of docs/sdk.md creates a span for each call and an exception f
   expect(Reflect.get(globalThis, 'quorateSpans')).toEqual(all);
 });
 
-test('a node reports answered requests while something subscribes', () => {
+test('a node publishes answered and refused requests on its diagnostics channel only while there is a subscriber', () => {
   const requests = channel('quorate.test.request');
   const meters = new Meters(() => 0, requests);
   const heard: unknown[] = [];

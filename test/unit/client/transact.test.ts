@@ -17,7 +17,7 @@ async function move(tx: Transaction, from: string, to: string, amount: number): 
   return left;
 }
 
-test('the function runs again if data that it read was changed in the meantime, and no change is lost', async () => {
+test('transact runs its function again if data that it read was changed in the meantime, and no change is lost', async () => {
   await withStore(async (db, store) => {
     store.put('a', '10');
     let meddled = 0;
@@ -50,7 +50,7 @@ test('many concurrent changes of one key all succeed', async () => {
   });
 });
 
-test('a function whose first read was too large may read less afterwards', async () => {
+test('after a read in transact fails with REQUEST_TOO_LARGE, a smaller read in the same function succeeds', async () => {
   await withStore(async (db, store) => {
     store.put('a', '1');
     const found = await db.transact(async (tx) => {
@@ -62,7 +62,7 @@ test('a function whose first read was too large may read less afterwards', async
   });
 });
 
-test('a key that did not exist when it was read is compared too', async () => {
+test('transact also detects a conflict on a key that did not exist when it was read', async () => {
   await withStore(async (db, store) => {
     let raced = false;
     store.beforeWrite = () => {
@@ -85,7 +85,7 @@ function writeJobs(tx: Transaction): void {
   tx.delete('jobs/b');
 }
 
-test('it sends the fencing token with every write, and is refused without a valid one', async () => {
+test('transact writes under a fenced prefix with the fencing token, and is refused without a valid one', async () => {
   await withStore(async (db) => {
     await db.fences.set('jobs/', { lock: 'jobs' });
     await using lock = await db.lock('jobs');
@@ -98,7 +98,7 @@ test('it sends the fencing token with every write, and is refused without a vali
   });
 });
 
-test('its puts use a lease, keep the existing one, or remove it', async () => {
+test('a put in transact can attach a lease, keep the existing lease, or detach it', async () => {
   await withStore(async (db) => {
     const { id: lease } = await db.leases.grant({ ttlMs: 10_000 });
     for (const key of ['kept', 'left']) await db.put(key, 'old', { lease });
@@ -120,7 +120,7 @@ test('its puts use a lease, keep the existing one, or remove it', async () => {
   });
 });
 
-test('all reads have the same revision, also concurrent ones', async () => {
+test('all reads in one transact call see the same revision, also concurrent ones', async () => {
   await withStore(async (db, store) => {
     store.put('a', '1');
     store.put('b', '1');
@@ -138,7 +138,7 @@ test('all reads have the same revision, also concurrent ones', async () => {
   });
 });
 
-test('it stops after a number of attempts or a time, with nothing written', async () => {
+test('transact gives up on repeated conflicts after attemptsMax or timeoutMs, and writes nothing', async () => {
   await withStore(async (db, store) => {
     let writes = 0;
     store.beforeWrite = () => store.put('a', String((writes += 1)));
@@ -151,7 +151,7 @@ test('it stops after a number of attempts or a time, with nothing written', asyn
   });
 });
 
-test('an exception in the function ends it, later reads are refused, and its own writes are visible to it', async () => {
+test('transact writes nothing if its function throws, reads its own writes, and refuses reads after it has ended', async () => {
   await withStore(async (db, store) => {
     const thrown = new RangeError('not enough');
     await expect(
@@ -177,7 +177,7 @@ test('an exception in the function ends it, later reads are refused, and its own
   });
 });
 
-test('if the history is removed while it reads, the function runs again', async () => {
+test('transact runs its function again if the revision that it reads is compacted', async () => {
   await withStore(async (db, store) => {
     store.put('a', '1');
     let runs = 0;

@@ -16,7 +16,7 @@ async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Prom
   await use(db, store);
 }
 
-test('a transaction runs one of its two lists in one revision, and each result belongs to its step', async () => {
+test('a transaction runs either do or otherwise in one revision, and returns one result for each step', async () => {
   await withStore(async (db) => {
     const first = await db.txn({
       when: [{ key: 'a', version: 0 }],
@@ -49,7 +49,7 @@ test('a transaction runs one of its two lists in one revision, and each result b
   });
 });
 
-test('a transaction without comparisons has always succeeded, and its type shows that', async () => {
+test('a transaction without comparisons always succeeds, and succeeded has the type true', async () => {
   await withStore(async (db) => {
     const { succeeded, results } = await db.txn({ do: [{ increment: 'n' }, { get: 'n' }] });
     expectTypeOf(succeeded).toEqualTypeOf<true>();
@@ -57,7 +57,7 @@ test('a transaction without comparisons has always succeeded, and its type shows
   });
 });
 
-test('the data of a comparison can be changed right after the call', async () => {
+test('changing the buffer of a comparison right after the call does not affect the transaction', async () => {
   await withStore(async (db) => {
     await db.put('a', 'one');
     const value = Buffer.from('one');
@@ -128,7 +128,7 @@ test('an invalid transaction is refused and changes nothing', async () => {
   });
 });
 
-test('earlier revisions can be read, and an error outside the valid range contains that range', async () => {
+test('earlier revisions can be read, and the error for a future or compacted one names the nearest readable one', async () => {
   await withStore(async (db) => {
     for (const value of ['one', 'two', 'three']) await db.put('a', value);
     await db.put('b', 'x');
@@ -184,7 +184,7 @@ test('results that are too large for one answer are refused completely: reads, d
   expect(await db.get('a')).toBeUndefined();
 });
 
-test('scans and counts support limits on revisions, over all pages and in transactions', async () => {
+test('scans and counts can filter by create and mod revision, across pages and in transactions', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   for (let at = 10; at < 40; at += 1) await db.put(`k${at}`, '1');
@@ -200,7 +200,7 @@ test('scans and counts support limits on revisions, over all pages and in transa
   await expect(db.count(all, { minModRevision: 0 })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
 });
 
-test('a program can change its lists while the transaction is in progress', async () => {
+test('changing the lists of a transaction while it is in progress does not affect it', async () => {
   await withStore(async (db) => {
     const keys = ['a', 'b'];
     const steps = [{ put: 'a', value: '1' }, { getMany: keys }, { txn: { do: [{ get: 'a' }] } }];

@@ -26,7 +26,7 @@ async function take(watch: Watch<unknown>, count: number): Promise<readonly stri
   return heard;
 }
 
-test('a watch without from gets all writes after the call, also those of the same turn, and none before it', async () => {
+test('a watch without the from option gets all writes after the call, even in the same tick, and none before it', async () => {
   await withStore(async (db) => {
     await db.put('a', 'before');
     const watch = db.watch({ prefix: '' });
@@ -37,7 +37,7 @@ test('a watch without from gets all writes after the call, also those of the sam
   });
 });
 
-test('from a revision on, it returns the whole remaining history with one batch per revision', async () => {
+test('a watch from a past revision returns the history since then, with one batch per revision', async () => {
   await withStore(async (db) => {
     await db.put('a', '1');
     await db.txn({ do: [{ put: 'a', value: '2' }, { delete: 'b' }, { put: 'c', value: '3' }] });
@@ -51,7 +51,7 @@ test('from a revision on, it returns the whole remaining history with one batch 
   });
 });
 
-test('a snapshot reports when it is complete, also if it is empty, and continues after its own revision', async () => {
+test('a watch from a snapshot marks the last page, also an empty one, and then delivers the later changes', async () => {
   await withStore(async (db, store) => {
     for (const key of ['a', 'b', 'c']) await db.put(key, key);
     const heard: string[] = [];
@@ -66,7 +66,7 @@ test('a snapshot reports when it is complete, also if it is empty, and continues
   });
 });
 
-test('a snapshot that has begun continues, however long the node takes to start the watch after it', async () => {
+test('a watch that has begun its snapshot does not time out if the node is slow to start the stream of changes', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
   await db.put('a', 'old');
@@ -86,7 +86,7 @@ test('a snapshot that has begun continues, however long the node takes to start 
   expect(await taken).toEqual(['snapshot 2: a=old', '3: a=new']);
 });
 
-test('previous records are returned with the changes on request', async () => {
+test('a watch with previous: true returns the previous record with each change', async () => {
   await withStore(async (db) => {
     await db.put('a', '1');
     await db.put('a', '2');
@@ -144,7 +144,7 @@ test('leaving the loop, close and a signal end a watch, and its node is notified
   });
 });
 
-test('a watch that is closed before its loop leaves nothing behind', async () => {
+test('a watch that is closed before it is iterated is cancelled on its node', async () => {
   await withStore(async (db, store) => {
     {
       await using watch = db.watch('a', { from: 1 });
@@ -206,7 +206,7 @@ test('of several unread progress reports, only the last one is kept', async () =
   expect(await take(db.watch('a', { from: 5, progress: true }), 1)).toEqual(['progress 6:']);
 });
 
-test('a watch that no node accepts in time fails with the most informative reason', async () => {
+test('a watch that is refused with NO_QUORUM until its deadline fails with that code, not with TIMEOUT', async () => {
   await using node = await ScriptedNode.start({
     watch: ({ type, id }, to) => {
       if (type === 'watch') to.say(failed(id, 'NO_QUORUM'));
@@ -217,7 +217,7 @@ test('a watch that no node accepts in time fails with the most informative reaso
   await expect(take(watch, 1)).rejects.toMatchObject({ code: 'NO_QUORUM' });
 });
 
-test('writes after the start of a watch have their own timeout and signal', async () => {
+test('writes that wait for a watch to start still fail by their own timeout or abort signal', async () => {
   await using node = await ScriptedNode.start({ write: () => {}, read: () => {} });
   await using db = await connect(node.url, { sessions: false });
   const watch = db.watch('a', { timeoutMs: 60_000 });

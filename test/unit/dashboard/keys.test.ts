@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { keysPath, keysView, readKeys, valuePath, valueView } from '../../../src/dashboard/views/keys.ts';
 import { textIn } from '../../../src/dashboard/views/tree.ts';
 
-test('keys are requested from the node itself without values, and can contain any bytes', () => {
+test('the key list is a local read without values, and keys with any bytes are escaped in URLs', () => {
   expect(keysPath('a/../b&c')).toBe('v1/kv/?level=local&keysOnly&limit=50&prefix=a%2F..%2Fb%26c');
   const { keys } = readKeys({ records: [{ key: '..' }, { key: { b64: '/wE=' } }] });
   expect(keys.map(({ name, escaped }) => [name, valuePath(escaped)])).toEqual([
@@ -25,7 +25,7 @@ test('a value is shown as text, a long one only with its beginning, and binary d
     expect(valueView({ records }, 'n2', 'k').map(textIn)).toEqual(['The key does not exist any more.']);
 });
 
-test('a node without matching keys says so, and one with too many explains how to find them', () => {
+test('the key list says so if no key matches, or if more than 50 do', () => {
   expect(keysView({ keys: [], hasMore: false }, 'n1').map(textIn)).toEqual(['n1 has no such key.']);
   const [, more] = keysView({ keys: readKeys({ records: [{ key: 'a' }] }).keys, hasMore: true }, 'n1');
   expect(more === undefined ? '' : textIn(more)).toContain('more than 50');

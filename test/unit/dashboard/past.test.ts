@@ -48,7 +48,7 @@ test('the timeline shows all leaders, and the time without one', () => {
   ]);
 });
 
-test("a disconnected follower does not end the leadership of the others' leader", () => {
+test('the timeline does not end a leadership when only one follower loses contact with the leader', () => {
   const events = [
     event('n3', 0, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
     event('n3', 1_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
@@ -58,7 +58,7 @@ test("a disconnected follower does not end the leadership of the others' leader"
   expect(reignsIn(events, null)[0]).toEqual({ leader: 'n1', term: 1, from: 0, to: 53_000 });
 });
 
-test('a paused follower finds its leader again, so a later transfer is shown as a moment and not as a minute without a leader', () => {
+test('if a follower briefly loses its leader, the timeline shows that leader until a later leadership transfer', () => {
   const events = [
     event('n3', 0, 'n1 leads', { event: 'leader', leader: 'n1', term: 1 }),
     event('n3', 3_000, 'the leader is lost', { event: 'leader-lost', leader: 'n1', term: 1 }),
@@ -69,7 +69,7 @@ test('a paused follower finds its leader again, so a later transfer is shown as 
   expect(reignsIn(events, null)[0]).toEqual({ leader: 'n1', term: 1, from: 0, to: 53_000 });
 });
 
-test('a leader that is older than all stored events is also on the timeline', () => {
+test('a leader that was elected before all stored events is still shown on the timeline', () => {
   expect(reignsIn([], { leader: 'n3', term: 9, from: -1e9 })).toEqual([
     { leader: 'n3', term: 9, from: -1e9, to: null },
   ]);
@@ -90,7 +90,7 @@ function told(uptimeMs: number, sentAt: number, heardAt: number, messages: reado
   return report;
 }
 
-test('a slow answer is not mistaken for a restarted node, and a restarted one is asked from its beginning', () => {
+test('a slow answer is not mistaken for a restart, and the events of a restarted node are fetched from the start', () => {
   const past = new Past();
   expect(past.heard('n1', told(5_000, 10_000, 10_010, ['a']), 10_010)).toBe(true);
   expect(past.sinceMs('n1')).toBe(5_000);
@@ -101,7 +101,7 @@ test('a slow answer is not mistaken for a restarted node, and a restarted one is
   expect(past.events.map(({ message }) => message)).toEqual(['a', 'b', 'c']);
 });
 
-test('the numbers of requests of nodes with different seconds are added up without losing or repeating any', () => {
+test('request counts of nodes whose sampling intervals are offset are added up without loss or double counting', () => {
   const samples = [
     { from: 0, to: 1_000, reads: [10], writes: [] },
     { from: 500, to: 1_500, reads: [], writes: [0, 0, 4] },

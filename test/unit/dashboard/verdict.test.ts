@@ -143,7 +143,7 @@ function membersWith(parts: Readonly<Record<string, string>>): readonly MemberRe
   }));
 }
 
-test('learners do not count, and removed nodes are not missed', () => {
+test('a silent learner does not reduce the reported fault tolerance, and a removed node is no longer listed', () => {
   const founders = { n1: 'voter', n2: 'voter', n3: 'voter' };
   const cluster = clusterOf(
     reportOf('n1', { members: membersWith({ ...founders, n4: 'learner' }) }),
@@ -177,7 +177,7 @@ test('a page that is opened after a node has failed does not show that node as r
   expect(troubles).toMatchObject([{ node: 'n3', text: expect.stringContaining('is down') }]);
 });
 
-test('an isolated former leader is ignored', () => {
+test('the leader of the newest term is shown, although an isolated former leader still claims to lead', () => {
   const others = { leader: 'n2', term: 5 };
   const cluster = clusterOf(
     reportOf('n1', {}, ['n2', 'n3']),
@@ -187,7 +187,7 @@ test('an isolated former leader is ignored', () => {
   expect(judge(cluster.members)).toMatchObject({ leader: 'n2', term: 5, tone: 'warn' });
 });
 
-test('recent entries are considered in transit, and missing ones from before them are reported', () => {
+test('a node is reported as behind only for entries that were already committed at its previous report', () => {
   const cluster = clusterOf(
     reportOf('n1', { commitIndex: 50 }),
     reportOf('n2', { commitIndex: 50, appliedIndex: 40 }),

@@ -31,7 +31,7 @@ test('the table of links explains its symbols in words, and shows nothing for no
   expect(rows.join('')).toContain('· unknown');
 });
 
-test('a new cluster has a short timeline, and one without any events has one too', () => {
+test('the timeline spans one to five minutes depending on the age of the cluster, and one minute without events', () => {
   expect([20_000, 70_000, 1e9].map((age) => minutesShown(0, age))).toEqual([1, 2, 5]);
   const past = { load: [], bucketsMs: [], knownSince: Number.POSITIVE_INFINITY };
   expect(timelineOf(past, [], 0).span).toEqual({ from: -63_200, to: -3_200 });

@@ -26,7 +26,7 @@ test('messages arrive whole, wherever the connection divides them', async () => 
   );
 });
 
-test('a stream ends if its client sends much more than is served', async () => {
+test('a stream fails with "too many requests" if its client sends far more data than the server has read', async () => {
   const stream = new PassThrough();
   const messages = messagesIn(stream, 1_000);
   stream.write(new Uint8Array(PREFIX_BYTES));

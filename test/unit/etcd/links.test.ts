@@ -8,7 +8,7 @@ import type { Caller } from '../../../src/kv/contract/caller.ts';
 import { BulkPauses } from '../../../src/server/clients/bulk-pauses.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 
-test('of a proxy with calls of many callers, only the links that were used last are kept', async () => {
+test('when a proxy sends calls of many callers, only the links of the 256 most recent callers stay open', async () => {
   const clock = stoppedClock();
   const links = new Links(
     new Turns({ ...clock, isShared: () => false, pauses: new BulkPauses(clock, undefined) }),

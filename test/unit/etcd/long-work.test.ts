@@ -26,7 +26,7 @@ const LONG = {
   ],
 };
 
-test('a long response is written in steps, with the same result as at once', async () => {
+test('a long response that is encoded in steps has the same bytes as one that is encoded at once', async () => {
   let steps = 0;
   const pause = async (): Promise<void> => void (steps += 1);
   expect([isLong(LONG), isLong({ responses: [{ response_put: {} }] })]).toEqual([true, false]);
@@ -69,7 +69,7 @@ test.each([
   await expect(messagesIn(text).next()).rejects.toThrow(TooManyFields);
 });
 
-test('when the time of a turn is used up, callers get one piece of work each in rotation', async () => {
+test('when the time budget of an event loop turn is used up, waiting callers are served in rotation', async () => {
   let [now, turn] = [0, 0];
   const turns = new Turns({
     now: () => now,
@@ -100,7 +100,7 @@ test('when the time of a turn is used up, callers get one piece of work each in 
   ]);
 });
 
-test('a caller with a lasting backlog is paused in favour of another one, and its work goes on afterwards', async () => {
+test('a caller with a lasting backlog is paused while another caller is served, and resumes after the pause', async () => {
   const clock = new ManualClock();
   const pauses = new BulkPauses(clock, undefined);
   const turns = new Turns({ now: () => clock.now(), isShared: () => true, endOfTurn: setImmediate, pauses });

@@ -63,11 +63,11 @@ describe('a message', () => {
     expect(decoded).toMatchObject(draft);
   });
 
-  test('can follow a prefix', () => {
+  test('can be encoded after given prefix bytes', () => {
     expect(hex(Sample.encode({ number: 1 }, data('ffee')))).toBe('ffee0801');
   });
 
-  test('has all fields, also absent ones', () => {
+  test('is decoded with default values for absent fields', () => {
     expect(Sample.decode(data(''))).toEqual({
       number: 0,
       id: 0n,
@@ -89,11 +89,11 @@ describe('a message', () => {
     ['packed', '5a 04 01 9601 03'],
     ['one by one', '58 01 58 9601 58 03'],
     ['in both ways', '58 01 5a 03 9601 03'],
-  ])('has a list of numbers that is %s', (_how, encoded) => {
+  ])('is decoded if its repeated numbers are encoded %s', (_how, encoded) => {
     expect(Sample.decode(data(encoded)).numbers).toEqual([1, 150, 3]);
   });
 
-  test('shares no list with another message', () => {
+  test('does not share its decoded lists with messages that are decoded later', () => {
     expect(Sample.decode(data('58 01 58 02')).numbers).toEqual([1, 2]);
     expect(Sample.decode(data('')).numbers).toEqual([]);
   });
@@ -103,7 +103,7 @@ describe('a message', () => {
     expect(Sample.decode(data(`08 01 ${unknown} 08 02`)).number).toBe(2);
   });
 
-  test('with a large value has it as it is', () => {
+  test('with a large value is unchanged by encoding and decoding', () => {
     const large = Buffer.alloc(100_000, 7);
     const decoded = Sample.decode(Sample.encode({ number: 1, data: large, text: 'behind' }));
     expect(Buffer.compare(decoded.data, large)).toBe(0);

@@ -44,7 +44,7 @@ function clientWithin(bytesMax: number): {
   return { socket, port, frames: () => sent.mock.calls.length, events, terminated: () => isTerminated };
 }
 
-test('reads of a client wait while it has not taken its answers', () => {
+test('a client is marked as slow while it has too many unread answers, and no longer once it has read them', () => {
   const { socket, events } = clientWithin(64 * MIB);
   const taken = socket.hold(2 * MIB);
   expect(events.at(-1)).toMatchObject({ type: 'clientSlow', isSlow: true });
@@ -52,7 +52,7 @@ test('reads of a client wait while it has not taken its answers', () => {
   expect(events.at(-1)).toMatchObject({ type: 'clientSlow', isSlow: false });
 });
 
-test('incomplete requests still count after a frame of the same client has waited', () => {
+test('incomplete requests and waiting frames of a client count together towards its memory limit', () => {
   const { socket, terminated } = clientWithin(16 * MIB);
   socket.request()(7 * MIB);
   const frame = encodeClientMessages([{ ...WRITE, id: 1, operation: new Uint8Array(MIB) }]);
@@ -79,7 +79,7 @@ test('a client whose incomplete requests use too much memory is disconnected', (
   expect(terminated()).toBe(true);
 });
 
-test('what the node has kept back for a slow client is sent once when the client has caught up', () => {
+test('a message that was held back for a slow client is sent once when the client has caught up', () => {
   const { socket, port, frames } = clientWithin(64 * MIB);
   const taken = socket.hold(2 * MIB);
   port.send(1, { type: 'progress', id: 1, revision: 7 });

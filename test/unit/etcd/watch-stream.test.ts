@@ -14,7 +14,7 @@ async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
   throw new Error('malformed');
 }
 
-test('requests that wait when their stream ends create no watches', async () => {
+test('a watch request that is still pending when its stream ends creates no watch', async () => {
   const answered = new Deferred<void>();
   const link = new NodeLink(
     () => {},

@@ -83,7 +83,7 @@ test('one direction can be blocked while the other one works', async () => {
   expect(back.counters.stoppedBytes).toBe(0);
 });
 
-test('a stream with lost bytes is reset by the repair, and never continues with a gap', async () => {
+test('a connection that lost bytes is reset when the link is repaired, and never continues with a gap', async () => {
   const { near, far } = await connected();
   forth.become(DROP);
   near.socket.write('gone');
@@ -96,7 +96,7 @@ test('a stream with lost bytes is reset by the repair, and never continues with 
   expect(forth.counters.cuts).toBe(1);
 });
 
-test('no connection passes a closed lane, and the target never sees a client that gave up', async () => {
+test('new connections wait while the link is blocked, and one that the client abandons never reaches the target', async () => {
   back.become(HOLD);
   const impatient = dial();
   const patient = dial();

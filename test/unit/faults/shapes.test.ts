@@ -33,7 +33,7 @@ test.each([
   ['a bridge', bridged(FIVE, 'c'), 'a:bc b:ac c:abde d:ce e:cd'],
   ['a ring', inRing(FIVE), 'a:be b:ac c:bd d:ce e:ad'],
   ['a chain', inChain(['b', 'a', 'c']), 'a:bc b:a c:a d: e:'],
-] as const)('%s is what its name says', (_name, hears, picture) => {
+] as const)('%s connects exactly the expected nodes', (_name, hears, picture) => {
   expect(drawn(hears)).toBe(picture);
 });
 

@@ -73,7 +73,7 @@ test.each<[string, History, CommittedLog, RegExp | null]>([
   ['a write of unknown outcome, lost', [put(1), put(2, { type: 'unknown' })], log(1), null],
   ['a write of unknown outcome, applied', [put(1), put(2, { type: 'unknown' })], log(1, 2), null],
   ['answers in another order than the log', [put(1), put(2)], log(2, 1), /not linearizable/],
-])('the audit of %s', (_name, history, committed, complaint) => {
+])('the audit gives the expected verdict for %s', (_name, history, committed, complaint) => {
   const complaints = judgeHistory(history, committed).join('\n');
   if (complaint === null) expect(complaints).toBe('');
   else expect(complaints).toMatch(complaint);

@@ -23,14 +23,14 @@ function txn(steps: TxnOperation['do']): TxnOperation {
 }
 
 describe('an answer contains at most 8 MiB of records', () => {
-  test('a get with a larger result is refused completely, also if it names one key many times', () => {
+  test('a get whose result exceeds the limit is refused as a whole, even if it only names one key many times', () => {
     const { machine } = filled();
     const most = machine.query({ type: 'get', keys: names(7) }, PAGE);
     expect(most).toMatchObject({ type: 'get', records: Array.from({ length: 7 }, () => ({ version: 1 })) });
     expect(machine.query({ type: 'get', keys: names(8) }, PAGE)).toEqual({ type: 'failure', failure: LIMIT });
   });
 
-  test('the same applies to a get of an earlier revision with deleted keys', () => {
+  test('a get at an earlier revision is refused if its result exceeds the limit, even if the key is now deleted', () => {
     const store = filled();
     store.run(remove(one('large')));
     expect(store.past(2, { type: 'get', keys: names(8) })).toEqual({ type: 'failure', failure: LIMIT });
@@ -47,7 +47,7 @@ describe('an answer contains at most 8 MiB of records', () => {
     expect(store.reply(remove(ALL, { returnPrevious: true }))).toMatchObject({ deleted: 1 });
   });
 
-  test('a transaction counts the results of all its steps, including nested ones, and is undone if they are too large', () => {
+  test('a transaction is undone if the results of all its steps, including nested ones, exceed the limit', () => {
     const store = filled();
     const digest = store.machine.digest();
     const scan = { ...SCAN, range: ALL, reverse: true } as const;
@@ -63,7 +63,7 @@ describe('an answer contains at most 8 MiB of records', () => {
     expect(store.machine.query(readOnly, PAGE)).toEqual({ type: 'failure', failure });
   });
 
-  test('a deletion with larger previous records deletes nothing, and has no limit if they are not returned', () => {
+  test('a delete that would return too many bytes of previous records is refused, but succeeds without them', () => {
     const store = new Store();
     store.run(...Array.from({ length: 8 }, (_, at) => putOf(`k${at}`, new Uint8Array(MIB))));
     const refused = store.reply(remove(ALL, { returnPrevious: true }));

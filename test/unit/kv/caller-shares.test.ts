@@ -70,49 +70,52 @@ class Shared {
   }
 }
 
-describe.each(Object.entries(TABLES))('of all %s', (name, table) => {
-  test('one caller gets half, the next one half of the rest, and each new caller gets some', () => {
-    const shared = new Shared();
-    expect(shared.fill(ATTACKER, table)).toBe(table.max / 2);
-    expect(shared.fill(SECOND, table)).toBe(table.max / 4);
-    expect(shared.fill(THIRD, table)).toBe(table.max / 8);
-    const uses = new Map(Object.entries(shared.store.machine.tableUses));
-    const largest = { caller: ATTACKER, count: table.max / 2 };
-    expect(uses.get(name)).toEqual({ count: (table.max * 7) / 8, max: table.max, largest });
-  });
+describe.each(Object.entries(TABLES))(
+  'the limit on the number of %s is shared between callers',
+  (name, table) => {
+    test('the first caller can use half of the limit, and each further caller half of what is left', () => {
+      const shared = new Shared();
+      expect(shared.fill(ATTACKER, table)).toBe(table.max / 2);
+      expect(shared.fill(SECOND, table)).toBe(table.max / 4);
+      expect(shared.fill(THIRD, table)).toBe(table.max / 8);
+      const uses = new Map(Object.entries(shared.store.machine.tableUses));
+      const largest = { caller: ATTACKER, count: table.max / 2 };
+      expect(uses.get(name)).toEqual({ count: (table.max * 7) / 8, max: table.max, largest });
+    });
 
-  test('a caller with weight 3 gets as much as three callers together, and leaves a quarter to others', () => {
-    const shared = new Shared();
-    expect(shared.fill(SECOND, table, 3)).toBe((table.max * 3) / 4);
-    expect(shared.fill(THIRD, table)).toBe(table.max / 8);
-  });
+    test('a caller with weight 3 gets as much as three callers together, and leaves a quarter to others', () => {
+      const shared = new Shared();
+      expect(shared.fill(SECOND, table, 3)).toBe((table.max * 3) / 4);
+      expect(shared.fill(THIRD, table)).toBe(table.max / 8);
+    });
 
-  test('a refusal names the caller, its number of rows and the free ones, and a removed row makes room for two callers', () => {
-    const shared = new Shared();
-    const first = shared.ask(ATTACKER, table.add(2_000_000));
-    const half = table.max / 2;
-    expect(shared.fill(ATTACKER, table)).toBe(half - 1);
-    const failure = { code: table.code, caller: ATTACKER, own: half, free: half, limit: table.max };
-    expect(shared.ask(ATTACKER, table.add(1_000_000))).toMatchObject({ type: 'failure', failure });
-    shared.ask(ATTACKER, table.remove(2_000_000, first));
-    expect(shared.fill(ATTACKER, table)).toBe(1);
-  });
+    test('a caller that has used its share is refused with its count and the limit, and can add one after removing one', () => {
+      const shared = new Shared();
+      const first = shared.ask(ATTACKER, table.add(2_000_000));
+      const half = table.max / 2;
+      expect(shared.fill(ATTACKER, table)).toBe(half - 1);
+      const failure = { code: table.code, caller: ATTACKER, own: half, free: half, limit: table.max };
+      expect(shared.ask(ATTACKER, table.add(1_000_000))).toMatchObject({ type: 'failure', failure });
+      shared.ask(ATTACKER, table.remove(2_000_000, first));
+      expect(shared.fill(ATTACKER, table)).toBe(1);
+    });
 
-  test('the caller of each row is part of the digest and of snapshots', () => {
-    const [one, other] = [new Shared(), new Shared()];
-    one.ask(ATTACKER, table.add(2_000_000));
-    other.ask(SECOND, table.add(2_000_000));
-    expect(one.store.machine.digest()).not.toBe(other.store.machine.digest());
-    const capture = one.store.machine.capture();
-    const restorer = new StateRestorer();
-    for (const page of capture.pages()) for (const row of page) restorer.add(row);
-    capture.release();
-    const back = restorer.finish();
-    expect(back.digest()).toBe(capture.digest);
-    expect(back.tableUses).toEqual(one.store.machine.tableUses);
-    expect(new Shared(new Store(back)).fill(ATTACKER, table)).toBe(table.max / 2 - 1);
-  });
-});
+    test('the caller that created an item is part of the digest and survives a snapshot', () => {
+      const [one, other] = [new Shared(), new Shared()];
+      one.ask(ATTACKER, table.add(2_000_000));
+      other.ask(SECOND, table.add(2_000_000));
+      expect(one.store.machine.digest()).not.toBe(other.store.machine.digest());
+      const capture = one.store.machine.capture();
+      const restorer = new StateRestorer();
+      for (const page of capture.pages()) for (const row of page) restorer.add(row);
+      capture.release();
+      const back = restorer.finish();
+      expect(back.digest()).toBe(capture.digest);
+      expect(back.tableUses).toEqual(one.store.machine.tableUses);
+      expect(new Shared(new Store(back)).fill(ATTACKER, table)).toBe(table.max / 2 - 1);
+    });
+  },
+);
 
 test('a fence that is set again counts for the caller that set it last', () => {
   const shared = new Shared();

@@ -6,7 +6,7 @@ interface Row extends Capturable {
   value: string;
 }
 
-test('a table copies no rows without a capture, and each changed row once during one', () => {
+test('a table copies a changed row only while a snapshot is being taken, and then only once', () => {
   const rows = new Map<bigint, Row>([
     [1n, { value: 'a', capture: 0 }],
     [2n, { value: 'b', capture: 0 }],

@@ -17,12 +17,12 @@ test.each([
   ['by number', { keptMs: 200_000, keptRevisions: 20 }, 82],
   ['whichever keeps less: by age', { keptMs: 10_000, keptRevisions: 50 }, 91],
   ['whichever keeps less: by number', { keptMs: 90_000, keptRevisions: 50 }, 52],
-])('is due: %s', (_what, kept, due) => {
+])('the retention limits determine the revision to compact to: %s', (_what, kept, due) => {
   const store = afterSeconds(100);
   expect(compactionDue(store.machine.history, kept)).toBe(due);
 });
 
-test('is due only once: a compaction that was proposed and applied is not due again', () => {
+test('no compaction is due after the due one was applied, or in an empty store', () => {
   const store = afterSeconds(100);
   const kept = { keptMs: 40_000, keptRevisions: 200 };
   store.runAt(100_000, compact(compactionDue(store.machine.history, kept) ?? 0));
@@ -30,7 +30,7 @@ test('is due only once: a compaction that was proposed and applied is not due ag
   expect(compactionDue(new Store().machine.history, kept)).toBe(null);
 });
 
-test('the recorded times do not become less precise after weeks without writes', () => {
+test('the revision at a given time is still found precisely after weeks without writes', () => {
   const times = new RevisionTimes();
   const weeksMs = 14 * 24 * 60 * 60 * 1_000;
   for (let ms = 0; ms < weeksMs; ms += 10_000) times.passed(ms, 7);

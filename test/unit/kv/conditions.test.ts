@@ -37,27 +37,33 @@ const TABLE: readonly (readonly [
   ],
 ];
 
-test.each(TABLE)('on a present key, condition %s: %#', (_what, conditions, onPresent) => {
-  for (const operation of [put('a', 'new', { conditions }), remove(one('a'), { conditions })]) {
-    const store = twiceWritten();
-    const before = store.get('a');
-    const reply = store.reply(operation);
-    if (onPresent) {
-      expect(reply).toMatchObject({ type: operation.type, revision: 4 });
-      continue;
+test.each(TABLE)(
+  'a put or delete of an existing key succeeds only if its conditions hold: %s (case %#)',
+  (_what, conditions, onPresent) => {
+    for (const operation of [put('a', 'new', { conditions }), remove(one('a'), { conditions })]) {
+      const store = twiceWritten();
+      const before = store.get('a');
+      const reply = store.reply(operation);
+      if (onPresent) {
+        expect(reply).toMatchObject({ type: operation.type, revision: 4 });
+        continue;
+      }
+      expect(reply).toEqual({ type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: before } });
+      expect(store.get('a')).toEqual(before);
     }
-    expect(reply).toEqual({ type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: before } });
-    expect(store.get('a')).toEqual(before);
-  }
-});
+  },
+);
 
-test.each(TABLE)('on an absent key, condition %s: %#', (_what, conditions, _onPresent, onAbsent) => {
-  const conflict = { type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: null } };
-  const written = twiceWritten().reply(put('b', 'new', { conditions }));
-  expect(written).toEqual(onAbsent ? { type: 'put', revision: 4, previous: null } : conflict);
-  const removed = twiceWritten().reply(remove(one('b'), { conditions }));
-  expect(removed).toEqual(onAbsent ? { type: 'delete', revision: 3, deleted: 0, previous: [] } : conflict);
-});
+test.each(TABLE)(
+  'a put or delete of a missing key succeeds only if its conditions hold: %s (case %#)',
+  (_what, conditions, _onPresent, onAbsent) => {
+    const conflict = { type: 'failure', revision: 3, failure: { code: 'CONFLICT', current: null } };
+    const written = twiceWritten().reply(put('b', 'new', { conditions }));
+    expect(written).toEqual(onAbsent ? { type: 'put', revision: 4, previous: null } : conflict);
+    const removed = twiceWritten().reply(remove(one('b'), { conditions }));
+    expect(removed).toEqual(onAbsent ? { type: 'delete', revision: 3, deleted: 0, previous: [] } : conflict);
+  },
+);
 
 test('a condition on a range always fails, because conditions apply to one record', () => {
   const store = twiceWritten();

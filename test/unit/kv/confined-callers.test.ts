@@ -17,7 +17,7 @@ function put(key: string, lease: bigint | 'keep'): Operation {
   return { type: 'put', key: bytes(key), value: bytes('v'), conditions: [], returnPrevious: false, lease };
 }
 
-test('leases of other callers do not exist for a restricted caller, whatever kind of caller both are', () => {
+test('a caller with restricted rights cannot revoke, renew or use the lease of another caller', () => {
   const store = new Store();
   as(store, OWNER, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000 });
   as(store, OWNER, put('a', LEASE));
@@ -29,7 +29,7 @@ test('leases of other callers do not exist for a restricted caller, whatever kin
   expect(as(store, OWNER, { type: 'leaseRevoke', id: LEASE })).toMatchObject({ deleted: 1 });
 });
 
-test('a key may keep the lease of another caller', () => {
+test('a caller with restricted rights can overwrite a key and keep the lease that another caller attached', () => {
   const store = new Store();
   as(store, OWNER, { type: 'leaseGrant', id: LEASE, ttlMs: 1_000 });
   as(store, OWNER, put('a', LEASE));
@@ -37,7 +37,7 @@ test('a key may keep the lease of another caller', () => {
   expect(store.get('a')).toMatchObject({ lease: LEASE });
 });
 
-test('a restricted caller learns nothing about the sessions of others', () => {
+test('a caller with restricted rights is answered as if the session of another caller did not exist', () => {
   const store = new Store();
   const opened = as(store, 'cert:app', { type: 'sessionOpen', ttlMs: 1_000 });
   const id = opened?.type === 'sessionOpen' ? opened.session : 0n;

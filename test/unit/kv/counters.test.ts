@@ -17,7 +17,7 @@ test('a missing key counts as 0, and the sum is stored as decimal digits', () =>
   expect(text(store.get('hits')?.value ?? bytes('nothing'))).toBe('0');
 });
 
-test('an increment by 0 creates a missing counter, which is a change, and does not change an existing one', () => {
+test('an increment by 0 creates a missing counter and leaves an existing counter unchanged', () => {
   const store = new Store();
   expect(store.reply(increment('n', 0n))).toEqual({ type: 'increment', revision: 2, value: 0n });
   const before = store.get('n');

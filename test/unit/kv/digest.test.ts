@@ -17,7 +17,7 @@ function murmur(input: Uint8Array, seed: number): Uint8Array {
   return new Uint8Array(output.buffer);
 }
 
-test('the hash is MurmurHash3_x86_128: it has the verification value of its author (SMHasher)', () => {
+test('the hash function produces the SMHasher verification value of MurmurHash3_x86_128', () => {
   const key = Uint8Array.from({ length: 256 }, (_, i) => i);
   const hashes = new Uint8Array(256 * 16);
   for (let length = 0; length < 256; length++) {
@@ -64,11 +64,19 @@ const CHANGED: readonly (readonly [field: string, record: KvRecord])[] = [
   ['sign of the lease', { ...RECORD, lease: -1n }],
 ];
 
-test.each(CHANGED)('a change of the %s alone changes all four lanes of the hash', (_field, changed) => {
-  const { a, b, c, d } = new RecordHasher().hash(RECORD);
-  const other = new RecordHasher().hash(changed);
-  expect([other.a === a, other.b === b, other.c === c, other.d === d]).toEqual([false, false, false, false]);
-});
+test.each(CHANGED)(
+  'changing only the %s changes all four 32-bit words of the hash of a record',
+  (_field, changed) => {
+    const { a, b, c, d } = new RecordHasher().hash(RECORD);
+    const other = new RecordHasher().hash(changed);
+    expect([other.a === a, other.b === b, other.c === c, other.d === d]).toEqual([
+      false,
+      false,
+      false,
+      false,
+    ]);
+  },
+);
 
 function digestAt(clusterTimeMs: number, ...operations: readonly Operation[]): string {
   const store = new Store();
@@ -96,7 +104,7 @@ test('the digest includes the revision and the cluster time, not the log index',
   expect(empty).toMatch(/^[0-9a-f]{32}$/u);
 });
 
-test('the digest includes the floor, also if it removes no events', () => {
+test('a compaction changes the digest even if it removes no history', () => {
   const store = new Store();
   const before = store.machine.digest();
   store.run(compact(1));

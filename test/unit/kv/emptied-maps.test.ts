@@ -38,7 +38,7 @@ it('idle connections release almost all memory of their former requests', () => 
   expect(table.count).toBe(0);
 });
 
-it('so do idle sessions, although they keep their last reply', () => {
+it('idle sessions release almost all memory of their acknowledged replies, and keep the last reply', () => {
   const table = new SessionTable(SESSION_LIMITS);
   const before = heapBytes();
   for (let id = 1n; id <= MAPS; id += 1n) {
@@ -65,7 +65,7 @@ it('a map that is repeatedly filled and emptied keeps its capacity', () => {
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(MIB);
 });
 
-it('the remaining entries of a map stay when others are added', () => {
+it('maps from which most entries were deleted keep the remaining entries while other maps are filled', () => {
   const emptied = new EmptiedMaps();
   const maps = Array.from({ length: 600 }, () => new SequenceMap<{ readonly number: number }>(emptied));
   for (const map of maps) {

@@ -6,7 +6,7 @@ import { ValueBlocks } from '../../../src/kv/rows/value-blocks.ts';
 
 const HASH = { a: 1, b: 2, c: 3, d: 4 };
 
-test('a chain includes later events, unless they are undone', () => {
+test('a history event links to the next event of the same key, and the link is removed when that event is undone', () => {
   const events = new EventRing(new ValueBlocks(ALL_IN_MEMORY));
   const first = events.created('a', 1, 0, HASH);
   const other = events.created('b', 2, 0, HASH);

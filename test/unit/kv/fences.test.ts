@@ -63,8 +63,8 @@ const digestOf = (...operations: readonly Operation[]): string => {
   return store.machine.digest();
 };
 
-describe('a ticket', () => {
-  test('gets the revision that it creates as its key, so tickets are sorted in the order of the log', () => {
+describe('a ticket (a key that queues for a lock)', () => {
+  test('has its create revision at the end of its key, so tickets sort in log order', () => {
     const store = new Store();
     expect(store.reply(ticket())).toMatchObject({ type: 'put', revision: 2 });
     store.run(put('other', ''));
@@ -76,7 +76,7 @@ describe('a ticket', () => {
     expect(store.get('~lock/a#0000000000000004')).toMatchObject({ createRevision: 4, version: 1 });
   });
 
-  test('contains the revision of its transaction, which can create only one ticket per line', () => {
+  test('gets the revision of its transaction, and a second ticket for the same lock fails the transaction', () => {
     const store = new Store();
     store.run(put('a', ''));
     expect(store.reply(txn(write('b'), ticket()))).toMatchObject({ type: 'txn', revision: 3 });
@@ -85,7 +85,7 @@ describe('a ticket', () => {
     expect(told(store.reply(txn(ticket(), erase(LINE, '~lock/b'))))).toBe('do[1] DUPLICATE_KEY');
   });
 
-  test('never replaces a key that another client has put at its place', () => {
+  test('is refused with CONFLICT if its key already exists', () => {
     const store = new Store();
     store.run(put('~lock/a#0000000000000003', 'mine'));
     expect(told(store.reply(ticket()))).toBe('CONFLICT');
@@ -93,7 +93,7 @@ describe('a ticket', () => {
   });
 });
 
-describe('a fence', () => {
+describe('the fencing token of a lock', () => {
   /** Returns a store in which the tokens 2 and 3 wait in a line. */
   function queue(): Store {
     const store = new Store();
@@ -108,7 +108,7 @@ describe('a fence', () => {
     ['increment', count],
     ['increment by 0', { ...count, by: 0n } as const],
     ['ticket', { ...ticket(), key: bytes('other#') }],
-  ])('accepts a %s with the current token, and with no other', (_, operation) => {
+  ])('lets a %s succeed only if the token is the current one', (_, operation) => {
     const store = queue();
     expect(told(store.reply(fenced(operation, 3)))).toBe('FENCED 2');
     expect(told(store.reply(fenced(operation, 1)))).toBe('FENCED 2');
@@ -117,7 +117,7 @@ describe('a fence', () => {
     expect(told(store.reply(fenced(operation, 2)))).toBe(operation.type);
   });
 
-  test('passes to the next ticket when its holder leaves, and never back', () => {
+  test('is no longer accepted after its ticket is deleted, and the token of the next ticket is accepted instead', () => {
     const store = queue();
     store.run(remove(one('~lock/a#0000000000000002')));
     expect(told(store.reply(fenced(count, 2)))).toBe('FENCED 3');
@@ -135,7 +135,7 @@ describe('a fence', () => {
     expect(told(store.reply(txn(fenced(write('b'), 2), leave)))).toBe('txn');
   });
 
-  test('depends on the lease of its holder, and its token ends with that lease', () => {
+  test('is no longer accepted after the lease of the lock holder is revoked', () => {
     const store = new Store();
     store.run({ type: 'leaseGrant', id: 5n, ttlMs: 100 }, ticket(5n), ticket());
     expect(told(store.reply(fenced(count, 2)))).toBe('increment');
@@ -143,14 +143,14 @@ describe('a fence', () => {
     expect(told(store.reply(fenced(count, 2)))).toBe('FENCED 3');
   });
 
-  test('can be queried by other clients', () => {
+  test('can be verified with a query, which also returns the current token', () => {
     expect(verify(queue(), 2)).toEqual({ type: 'fenceVerify', holds: true, current: 2 });
     expect(verify(queue(), 3)).toEqual({ type: 'fenceVerify', holds: false, current: 2 });
     expect(verify(new Store(), 2)).toEqual({ type: 'fenceVerify', holds: false, current: null });
   });
 });
 
-describe('a fenced prefix', () => {
+describe('a prefix that requires a fencing token', () => {
   test.each([
     ['put', write('jobs/1'), 'FENCED 2'],
     ['put of the prefix itself', write('jobs/'), 'FENCED 2'],
@@ -163,13 +163,13 @@ describe('a fenced prefix', () => {
     ['range delete of everything', erase('', ''), 'FENCED 2'],
     ['range delete around it', erase('k', ''), 'delete'],
     ['range delete under the longer one', erase('jobs/free/1', 'jobs/free/2'), 'FENCED null'],
-  ])('refuses a %s without a token', (_, operation, expected) => {
+  ])('refuses a write without a token only if it touches the prefix: %s', (_, operation, expected) => {
     const store = guarded();
     expect(told(store.reply(operation))).toBe(expected);
     expect(told(store.reply(txn(operation)))).toBe(expected === operation.type ? 'txn' : `do[0] ${expected}`);
   });
 
-  test('accepts only the token of its own line', () => {
+  test('accepts only the token of the lock that it was set for', () => {
     const store = guarded();
     store.run({ ...ticket(), key: bytes('~lock/c#') });
     expect(told(store.reply(fenced(write('jobs/1'), 4, '~lock/c#')))).toBe('FENCED 2');
@@ -194,7 +194,7 @@ describe('a fenced prefix', () => {
     expect(store.get('jobs/1')).toBeNull();
   });
 
-  test('exists until it is removed', () => {
+  test('accepts writes without a token after its fence is removed, while a longer prefix stays fenced', () => {
     const store = guarded();
     const lift: Operation = { type: 'fenceRemove', prefix: bytes('jobs/') };
     expect(store.reply(lift)).toEqual({ type: 'fenceRemove', revision: 3, removed: true });
@@ -215,7 +215,7 @@ describe('a fenced prefix', () => {
     expect(told(again.reply(write('jobs/1')))).toBe('FENCED 2');
   });
 
-  test('can be one of many, which are listed in pages', () => {
+  test('is listed with the other fenced prefixes in pages', () => {
     const store = new Store();
     for (let i = 0; i < 512; i += 1) store.run(fence(`p${String(i).padStart(4, '0')}`));
     const list = (after: string | null): string[] => {
@@ -232,7 +232,7 @@ describe('a fenced prefix', () => {
   });
 });
 
-test('fences and tickets are part of the digest', () => {
+test('setting a fence changes the digest, and removing the fence restores it', () => {
   const lift: Operation = { type: 'fenceRemove', prefix: bytes('a') };
   const digests = [digestOf(), digestOf(fence('a')), digestOf(fence('a', '~lock/b#')), digestOf(fence('b'))];
   expect(new Set(digests).size).toBe(4);

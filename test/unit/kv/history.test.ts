@@ -18,13 +18,13 @@ function stateAt(store: Store, revision: number): string {
   return answer.result.records.map(({ key, value }) => `${text(key)}=${text(value)}`).join(' ');
 }
 
-test('each revision returns its original state, including the empty store at 1', () => {
+test('a read at an earlier revision returns the state at that revision, and the empty store at revision 1', () => {
   const store = history();
   const states = [1, 2, 3, 4, 5, 6, 7].map((revision) => stateAt(store, revision));
   expect(states).toEqual(['', 'a=1', 'a=1 b=1', 'a=2 b=1', 'a=2', 'a=2 c=1', 'FUTURE_REVISION']);
 });
 
-test('the first state of a key that was changed all the time is found in some hundred steps', () => {
+test('reading the first value of a key that was changed 100,000 times takes fewer than 1,000 steps', () => {
   const store = new Store();
   const increments = Array.from({ length: 1_000 }, () => increment('hits', 1n));
   for (let entry = 0; entry < 100; entry += 1) store.run(...increments);
@@ -39,16 +39,19 @@ test.each([
   ['a put', 3, 'COMPACTED', 'a=1 b=1', 'a=2 b=1'],
   ['a deletion', 5, 'COMPACTED', 'a=2', 'a=2 c=1'],
   ['the present', 6, 'COMPACTED', 'a=2 c=1', 'FUTURE_REVISION'],
-])('the revision of a floor at %s can be read, and none below it', (_what, floor, below, at, above) => {
-  const store = history();
-  expect(store.reply(compact(floor))).toEqual({ type: 'compact', revision: 6, floor });
-  const read = (): string[] => [floor - 1, floor, floor + 1].map((revision) => stateAt(store, revision));
-  expect(read()).toEqual([below, at, above]);
-  store.machine.cleanUp(Number.POSITIVE_INFINITY);
-  expect(read()).toEqual([below, at, above]);
-});
+])(
+  'after a compaction to the revision of %s, that revision can be read and the one before it cannot',
+  (_what, floor, below, at, above) => {
+    const store = history();
+    expect(store.reply(compact(floor))).toEqual({ type: 'compact', revision: 6, floor });
+    const read = (): string[] => [floor - 1, floor, floor + 1].map((revision) => stateAt(store, revision));
+    expect(read()).toEqual([below, at, above]);
+    store.machine.cleanUp(Number.POSITIVE_INFINITY);
+    expect(read()).toEqual([below, at, above]);
+  },
+);
 
-test('a compaction is refused at or below the floor and above the next revision, and takes no revision', () => {
+test('a compaction to an already compacted or a future revision is refused, and no compaction creates a revision', () => {
   const store = history();
   const [first, again, lower, future] = store.run(compact(4), compact(4), compact(2), compact(8));
   expect(first).toEqual({ type: 'compact', revision: 6, floor: 4 });
@@ -73,7 +76,7 @@ test('when the whole history is removed, the current state can still be read, an
   expect(stateAt(store, 6)).toBe('COMPACTED');
 });
 
-test('the caller limits each cleanup, which ends at the events of the floor itself', () => {
+test('a cleanup removes at most the requested number of events, and keeps those from the compaction revision on', () => {
   const store = history();
   store.run(compact(5));
   const counts = [2, 2, 2].map((eventsMax) => store.machine.cleanUp(eventsMax));
@@ -120,7 +123,7 @@ test('a key with very many changes can be read at any revision, also after some 
   }
 });
 
-test('a page of an earlier revision checks a limited number of keys, and returns where to continue', () => {
+test('a scan at an earlier revision examines a limited number of keys per page, and returns where to continue', () => {
   const store = new Store();
   store.run(put('z', 'then'));
   const { revision } = store.machine;
@@ -139,7 +142,7 @@ test('a page of an earlier revision checks a limited number of keys, and returns
 });
 
 test.each([false, true])(
-  'pages of an earlier revision do not depend on the cleanup (reverse: %s)',
+  'a scan at an earlier revision returns the same page before and after history is cleaned up (reverse: %s)',
   (reverse) => {
     const [swept, dusty] = [new Store(), new Store()];
     for (const store of [swept, dusty]) {
@@ -159,7 +162,7 @@ test.each([false, true])(
   },
 );
 
-test('the revision for a given age is never newer than that age', () => {
+test('looking up the revision at a given time never returns a revision that was created after that time', () => {
   const store = new Store();
   for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
   const { history: info } = store.machine;
@@ -169,7 +172,7 @@ test('the revision for a given age is never newer than that age', () => {
   ]);
 });
 
-test('few times are recorded, however long there is no compaction', () => {
+test('after 3,000 hours without a compaction, the revision at a given time is still found to within ten hours', () => {
   const store = new Store();
   const hourMs = 3_600_000;
   for (let hour = 0; hour < 3_000; hour++) store.runAt(hour * hourMs, put('k', String(hour)));
@@ -178,7 +181,7 @@ test('few times are recorded, however long there is no compaction', () => {
   expect(revision).toBeLessThanOrEqual(1_501);
 });
 
-test('an event is identified by the end of its number, however many there have been', () => {
+test('the full number of a history event is recovered from its low 31 bits, even after they wrap around', () => {
   const ends = 2 ** 31;
   for (const front of [1, ends - 2, ends, 5 * ends - 1]) {
     for (const event of [front, front + 1, front + 3, front + ends - 1]) {

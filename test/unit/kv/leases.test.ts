@@ -89,7 +89,7 @@ describe('a lease', () => {
     expect(store.machine.leaseCount).toBe(0);
   });
 
-  test('without keys ends without a revision, and leaves nothing behind', () => {
+  test('without keys is revoked without creating a revision, and leaves no trace in the digest', () => {
     const [store, without] = [new Leases(), new Store()];
     without.run(put('a', ''));
     store.run(put('a', ''));
@@ -113,7 +113,7 @@ describe('a lease', () => {
     expect(store.get('a')).toBeNull();
   });
 
-  test('cannot be ended by a former leader, because the term of the entry is checked', () => {
+  test('is not expired by a command that was created in another term than that of its log entry', () => {
     const store = new Leases();
     store.put('a');
     expect(store.at(TTL_MS, expireOf([5n]), TERM + 1)).toMatchObject({ expired: [] });
@@ -123,7 +123,7 @@ describe('a lease', () => {
     expect(store.get('a')).not.toBeNull();
   });
 
-  test('that is renewed between its deadline and its end gets its whole TTL again', () => {
+  test('gets its whole TTL again if it is renewed after its deadline but before the expiry is applied', () => {
     const store = new Leases();
     store.put('a');
     const renewed = store.at(TTL_MS + 50, { type: 'leaseRenew', ids: [6n, 5n, 5n] });
@@ -133,7 +133,7 @@ describe('a lease', () => {
     expect(store.at(0, { type: 'leaseRenew', ids: [5n] })).toMatchObject({ ttlsMs: [0] });
   });
 
-  test('returns its TTL and its keys', () => {
+  test('reports its TTL, its remaining time and its keys when it is inspected', () => {
     const store = new Leases();
     store.put('b');
     store.put('a');
@@ -227,7 +227,7 @@ describe('a key', () => {
   });
 });
 
-test('the first keys of a lease are returned in order, however many there are and in whatever order they were added', () => {
+test('inspecting a lease returns its first keys in sorted order, for any page size', () => {
   const store = new Leases();
   const keys = Array.from({ length: 100 }, (_, place) => String((place * 37) % 100).padStart(2, '0'));
   for (const key of keys) store.put(key);
@@ -237,7 +237,7 @@ test('the first keys of a lease are returned in order, however many there are an
   }
 });
 
-test('the keys of an ending lease are sorted in small steps, and then deleted', () => {
+test('the keys of a revoked lease are deleted in key order, and the work is spread over several steps', () => {
   const store = new Leases();
   const keys = Array.from({ length: 100 }, (_, place) => String((place * 37) % 100).padStart(2, '0'));
   for (const key of keys) store.put(key);
@@ -253,8 +253,8 @@ test('the keys of an ending lease are sorted in small steps, and then deleted', 
   expect(machine.changes.read(places, next).map((change) => change.text)).toEqual(keys.toSorted());
 });
 
-describe('20,000 leases that end together', () => {
-  test('are proposed in limited batches, each complete and with a revision of its own', () => {
+describe('leases that expire at the same time', () => {
+  test('are expired in batches of limited size, and each of 20,000 leases gets a revision of its own', () => {
     const { machine } = new Store();
     const count = 20_000;
     const ids = Array.from({ length: count }, (_, place) => BigInt(place + 1));
@@ -280,7 +280,7 @@ describe('20,000 leases that end together', () => {
     expect([machine.leaseCount, machine.keyCount, machine.revision]).toEqual([0, 0, 1 + 2 * count]);
   });
 
-  test('are proposed one by one if a single lease has more keys than a batch', () => {
+  test('are split so that a lease with more keys than the batch limit forms a batch of its own', () => {
     const store = new Leases();
     for (const key of ['a', 'b', 'c']) store.put(key);
     store.at(0, { type: 'leaseGrant', id: 6n, ttlMs: TTL_MS });

@@ -8,7 +8,7 @@ function shuffled(count: number): readonly string[] {
   return Array.from({ length: count }, (_, i) => String((i * 7_919) % count).padStart(6, '0'));
 }
 
-test('tens of thousands of keys are sorted, whatever their order was, across chunks, pages and parts', () => {
+test('20,000 keys that were put in mixed order are scanned in sorted order, and can be deleted and put again', () => {
   const store = new Store();
   store.run(...shuffled(20_000).map((key) => put(key, key)));
   const read = store.scan(between('004000', '016000'), {}, { pageRecordsMax: 50_000, pageBytesMax: 1 << 30 });
@@ -22,7 +22,7 @@ test('tens of thousands of keys are sorted, whatever their order was, across chu
   expect(store.machine.keyCount).toBe(20_000);
 });
 
-test('inserting an existing key or removing a missing one stops the process', () => {
+test('the key index throws if an existing key is inserted or a missing key is removed', () => {
   const keys = new OrderedKeys();
   keys.insert('a');
   expect(() => keys.insert('a')).toThrow('a key appears once');
@@ -30,7 +30,7 @@ test('inserting an existing key or removing a missing one stops the process', ()
   expect(keys.size).toBe(1);
 });
 
-test('the number of chunks stays small: ordered keys fill them, and small ones are merged after deletions', () => {
+test('the key index fills its chunks when keys arrive in order, and merges small chunks after deletions', () => {
   const keys = new OrderedKeys(512);
   const inOrder = Array.from({ length: 51_200 }, (_, i) => String(i).padStart(6, '0'));
   for (const key of inOrder) keys.insert(key);

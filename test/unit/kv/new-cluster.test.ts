@@ -26,7 +26,7 @@ function copyOf(machine: StateMachine): StateMachine {
   return copy;
 }
 
-test('a new cluster has all records unchanged, and assigns no revision or id that the old one may have assigned', () => {
+test('a cluster restored from a backup has the same records, and skips ahead in revisions and log indexes', () => {
   const old = store();
   const before = old.scan(ALL);
   const { revision, appliedIndex } = old.machine;
@@ -39,7 +39,7 @@ test('a new cluster has all records unchanged, and assigns no revision or id tha
   expect(copyOf(begun.machine).digest(), 'once it has a history again').toBe(begun.machine.digest());
 });
 
-test('its history begins with the new cluster: older revisions are compacted, and its own can be read', () => {
+test('a cluster restored from a backup can be read from its first revision on, and older ones are compacted', () => {
   const { machine } = store();
   machine.beginNewCluster();
   const begun = new Store(copyOf(machine));
@@ -55,7 +55,7 @@ test('its history begins with the new cluster: older revisions are compacted, an
   expect(begun.past(revision, read)).toMatchObject({ result: { records: [{ modRevision: 4 }] } });
 });
 
-test('its leases have their whole TTL again, and finally end with their keys', () => {
+test('in a cluster restored from a backup, a lease gets its whole TTL again, and revoking it deletes its keys', () => {
   const { machine } = store();
   expect(machine.leasesDue(6_000, 10)).toEqual([7n]);
   machine.beginNewCluster();
@@ -67,7 +67,7 @@ test('its leases have their whole TTL again, and finally end with their keys', (
   expect(begun.machine.keyCount).toBe(1);
 });
 
-test('its sessions are closed, because the results of writes to the old cluster are unknown there', () => {
+test('a cluster restored from a backup has no sessions, so a retried write fails with SESSION_EXPIRED', () => {
   const sessions = new Sessions();
   sessions.write(1, put('a', '1'));
   const { machine } = sessions.store;
@@ -76,7 +76,7 @@ test('its sessions are closed, because the results of writes to the old cluster 
   expect(codeOf(sessions.write(1, put('a', '1')))).toBe('SESSION_EXPIRED');
 });
 
-test('fences stay, the token of the backup remains valid, and all later ones are higher', () => {
+test('a cluster restored from a backup keeps its fences and the current token, and issues higher tokens later', () => {
   const line = bytes('~lock/a#');
   const plain = { value: bytes(''), conditions: [], returnPrevious: false } as const;
   const ticket = { type: 'put', key: line, ...plain, ticket: true } as const;

@@ -9,7 +9,7 @@ function storeOf(...keys: readonly string[]): Store {
   return store;
 }
 
-test('a record has all its fields, and its value keeps no other data in memory', () => {
+test('a get returns all fields of a record, and the value is a copy of the buffer that was put', () => {
   const block = bytes('....the value....');
   const value = block.subarray(4, 13);
   const store = new Store();
@@ -67,7 +67,7 @@ test('keys are sorted by their bytes, not by their meaning as text', () => {
   expect(store.keys(between('\xff', ''))).toEqual(['\xff', '\xff\0', '\xff\xff']);
 });
 
-test('a limit applies from the side where the scan begins', () => {
+test('a scan with a limit returns the first keys, and a reverse scan the last ones', () => {
   const store = storeOf('a', 'b', 'c', 'd');
   expect(store.keys(ALL, { limit: 2 })).toEqual(['a', 'b']);
   expect(store.keys(ALL, { limit: 2, reverse: true })).toEqual(['d', 'c']);

@@ -30,7 +30,7 @@ test('a row returns the written data, on the first page and on later ones', () =
   }
 });
 
-test('a released row frees its block, and is reused first', () => {
+test('the value of a released row can no longer be read, and the next allocation reuses the row', () => {
   const rows = rowsInMemory();
   const row = rows.allocate('');
   rows.write(row, record(1), HASH, 0);
@@ -41,7 +41,7 @@ test('a released row frees its block, and is reused first', () => {
   expect(rows.allocate('')).toBe(row);
 });
 
-test('empty pages are released except for one, and later rows are complete', () => {
+test('empty pages of rows are released except for one, and rows that are allocated afterwards keep their data', () => {
   const rows = rowsInMemory();
   const put = (i: number): Row => {
     const row = rows.allocate(`key ${i}`);
@@ -83,7 +83,7 @@ class CountedBlocks extends ValueBlocks {
 
 const HUNDRED = Array.from({ length: 100 }, (_, i) => record(i));
 
-test('if no value in a sparse block has an owner, all blocks are checked once, and again after more deletions', () => {
+test('a search for values to move out of sparse blocks that finds none is repeated only after more deletions', () => {
   const blockBytes = 1_024;
   const values = new CountedBlocks({ ...ALL_IN_MEMORY, blockBytes });
   const rows = new RecordRows(values);

@@ -41,24 +41,24 @@ test.each([
   ['the least creation', { minCreateRevision: 3 }, 'b'],
   ['the greatest creation', { maxCreateRevision: 2 }, 'a'],
   ['bounds that exclude each other', { minModRevision: 5, maxCreateRevision: 1 }, ''],
-])('a scan with %s omits records outside that range', (_what, bounds, keys) => {
+])('a scan returns only the records that pass its revision filter: %s', (_what, bounds, keys) => {
   expect(found(filled(), bounds)).toBe(keys);
   expect(found(filled(), bounds, { countOnly: true })).toBe(String(keys.length));
 });
 
-test('a scan of an earlier revision is filtered by the revisions at that time', () => {
+test('a scan at an earlier revision filters by the revisions that the records had at that time', () => {
   expect(found(filled(), { minModRevision: 3 }, {}, 4)).toBe('bc');
   expect(found(filled(), { maxModRevision: 2 }, { reverse: true }, 4)).toBe('a');
 });
 
-test('a get returns filtered records as missing', () => {
+test('a get returns null for a record that does not pass its revision filter', () => {
   const read = { type: 'get', keys: [bytes('a'), bytes('b'), bytes('c')] } as const;
   const filter = { ...NO_BOUND, minModRevision: 4 };
   const answer = filled().machine.query({ type: 'past', revision: 0, read, filter }, PAGE);
   expect(answer).toMatchObject({ result: { records: [{ version: 2 }, null, null] } });
 });
 
-test('a page with few matches ends after a limited number of keys, and returns where to continue', () => {
+test('a filtered scan examines a limited number of keys per page, and returns where to continue', () => {
   const store = new Store();
   for (let at = 10; at < 40; at += 1) store.run(put(`k${at}`, ''));
   const limits = { ...PAGE, pageRecordsMax: 3 };
@@ -70,7 +70,7 @@ test('a page with few matches ends after a limited number of keys, and returns w
   expect(first).toMatchObject({ result: { records: [], count: 0, more: true }, resume: bytes('k21') });
 });
 
-test('a transaction filters the state that its own steps have created', () => {
+test('a filtered scan in a transaction sees the writes of the earlier steps', () => {
   const store = filled();
   const read = { ...SCAN, range: ALL };
   const filter = { ...NO_BOUND, minModRevision: 7 };

@@ -53,13 +53,13 @@ test('an operation without changes creates no revision, and returns the current 
   expect(store.machine.digest()).toBe(digest);
 });
 
-test('a put of the existing value is a change', () => {
+test('a put of the value that a key already has creates a new revision and version', () => {
   const store = new Store();
   store.run(put('a', 'same'), put('a', 'same'));
   expect(store.get('a')).toMatchObject({ createRevision: 2, modRevision: 3, version: 2 });
 });
 
-test('the version counts the puts and increments since the key was created, and a deletion ends that', () => {
+test('the version of a key counts its puts and increments, and starts at 1 again after a deletion', () => {
   const store = new Store();
   store.run(put('n', '1'), increment('n', 1n), put('n', '5'));
   expect(store.get('n')).toMatchObject({ createRevision: 2, modRevision: 4, version: 3 });
@@ -87,7 +87,7 @@ test('an entry without requests only changes the applied index', () => {
   expect(store.machine.digest()).toBe(digest);
 });
 
-test('cluster time is the highest stamp so far, and never decreases', () => {
+test('cluster time is the highest timestamp of the applied entries, and never decreases', () => {
   const store = new Store();
   const seen = [100, 90, 0, 250, 249].map((stamp) => {
     store.runAt(stamp);

@@ -8,7 +8,7 @@ const REPLIES = 5_000;
 const NEW = { hash: null, isOpen: false };
 const owner = { hash: hashCaller('token:ci') };
 
-test('a digest that is computed once after thousands of replies equals one that is computed after each', () => {
+test('the session digest is the same whether it is computed after each reply or once after thousands', () => {
   const often = new SessionDigest();
   const seldom = new SessionDigest();
   for (const digest of [often, seldom]) {
@@ -39,7 +39,7 @@ test('a digest that is computed once after thousands of replies equals one that 
   expect(seldom.value.print()).toBe(often.value.print());
 });
 
-test('removed replies do not affect the digest, whether or not it was computed before', () => {
+test('removed replies leave no trace in the session digest, whether or not they were already hashed', () => {
   const empty = new SessionDigest().value.print();
   const digest = new SessionDigest();
   const times = { ttlMs: 1_000, deadlineMs: 1_000 };
@@ -58,7 +58,7 @@ test('removed replies do not affect the digest, whether or not it was computed b
   expect(digest.value.print()).toBe(empty);
 });
 
-test('a reply is hashed when the digest is needed, or earlier if the waiting replies are large', () => {
+test('a reply is hashed only when the digest is needed or the unhashed replies become large', () => {
   let hashed = 0;
   const replyOf = (sequence: number, bytes: number): ReplyFields => ({
     session: 7n,

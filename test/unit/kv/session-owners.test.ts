@@ -6,7 +6,7 @@ import { increment, PAGE } from './store.ts';
 describe('a session belongs to the caller that has opened it', () => {
   const OTHERS = ['token:other', 'cert:ci', 'address:10.0.0.7'] as const;
 
-  it.each(OTHERS)('%s cannot write in it, resolve, renew or close it, even with its id', (other) => {
+  it.each(OTHERS)('another caller (%s) cannot use, renew or close the session, even with its id', (other) => {
     const sessions = new Sessions();
     const { id } = sessions;
     const refused = { type: 'failure', failure: { code: 'SESSION_NOT_OWNED', owner: CALLER } };
@@ -24,7 +24,7 @@ describe('a session belongs to the caller that has opened it', () => {
     expect(sessions.write(2, increment('k', 1n))).toMatchObject({ type: 'increment', value: 2n });
   });
 
-  it('an unnamed client can continue from another address, and nothing is applied twice', () => {
+  it('a client without a token or certificate can retry from another address, and its write is applied once', () => {
     const sessions = new Sessions();
     const opened = sessions.as('address:10.0.0.7', { ...open, secret: 12_345n });
     const session = opened.type === 'sessionOpen' ? opened.session : 0n;
@@ -33,7 +33,7 @@ describe('a session belongs to the caller that has opened it', () => {
     expect(sessions.as('address:192.168.0.7', increment('k', 1n), place)).toMatchObject({ value: 1n });
   });
 
-  it('the id consists of secret bits, and no list shows it', () => {
+  it('the session list shows ids without their secret bits, so another caller cannot use a listed id', () => {
     const sessions = new Sessions();
     const secret = 2n ** 62n + 99n;
     const opened = sessions.as('address:10.0.0.7', { ...open, secret });

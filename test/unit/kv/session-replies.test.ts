@@ -5,8 +5,8 @@ import { SESSION_LIMITS, SessionTable } from '../../../src/kv/sessions/session-t
 import { codeOf, Sessions } from './session-store.ts';
 import { ALL, compact, increment, put, remove, Store } from './store.ts';
 
-describe('the replies that are kept', () => {
-  test('have at most 1,024 sequence numbers above the last acknowledged one', () => {
+describe('the replies that a session keeps for retries', () => {
+  test('are limited to 1,024 sequence numbers after the last acknowledged one, and a write beyond is refused', () => {
     const sessions = new Sessions();
     expect(codeOf(sessions.write(1_025, increment('n', 1n)))).toBe('TOO_MANY_UNACKNOWLEDGED');
     expect(sessions.write(1_024, increment('n', 1n))).toMatchObject({ value: 1n });
@@ -15,7 +15,7 @@ describe('the replies that are kept', () => {
     });
   });
 
-  test('are limited in bytes: per session, per caller depending on the free space, and in total except for guaranteed shares', () => {
+  test('are limited in bytes per session, per caller and in total, but every session gets a minimum share', () => {
     const limits = { sessionsMax: 8, unacknowledgedMax: 100, sessionBytesMax: 4_000, allBytesMax: 14_000 };
     const sessions = new Sessions(limits);
     const kept = (session: bigint): number => {
@@ -29,7 +29,7 @@ describe('the replies that are kept', () => {
     expect(codeOf(sessions.write(13, put('a', ''), { acknowledgedThrough: 12 }))).toBe('put');
   });
 
-  test('are not encoded to determine their size, because there may be a hundred thousand records in them', () => {
+  test('are measured without being encoded, because a reply may contain 100,000 records', () => {
     let looks = 0;
     const record = {
       key: Buffer.from('key'),
@@ -58,7 +58,7 @@ describe('the replies that are kept', () => {
     expect(looks).toBe(4);
   });
 
-  test('always have room for the first unacknowledged one, which the others depend on', () => {
+  test('do not block the write with the lowest unacknowledged sequence number, even at the byte limit', () => {
     const limits = { sessionsMax: 4, unacknowledgedMax: 100, sessionBytesMax: 300, allBytesMax: 8_000 };
     const sessions = new Sessions(limits);
     expect(codeOf(sessions.write(3, put('a', '')))).toBe('put');
@@ -67,7 +67,7 @@ describe('the replies that are kept', () => {
     expect(codeOf(sessions.write(2, put('a', ''), { acknowledgedThrough: 1 }))).toBe('put');
   });
 
-  test('leave nothing behind when they are acknowledged and the session is closed', () => {
+  test('leave no trace in the digest after the session is closed', () => {
     const [with_, without] = [new Sessions(), new Store()];
     with_.write(1, put('a', '1', { returnPrevious: true }));
     with_.write(2, put('a', '2', { returnPrevious: true }), { acknowledgedThrough: 1 });
@@ -79,7 +79,7 @@ describe('the replies that are kept', () => {
     expect(with_.store.machine.digest()).toBe(without.machine.digest());
   });
 
-  test('affect the digest with each of their parts', () => {
+  test('are part of the digest, with their content, sequence numbers and acknowledgements', () => {
     const digests = [
       (each: Sessions) => each.write(1, compact(9)),
       (each: Sessions) => each.write(2, compact(9)),
@@ -97,7 +97,7 @@ describe('the replies that are kept', () => {
     expect(new Set(digests).size).toBe(digests.length);
   });
 
-  test('leave room for the information that a request never takes effect, however much is kept', () => {
+  test('do not prevent a request from being resolved as never applied, even at the byte limit', () => {
     const limits = { sessionsMax: 4, unacknowledgedMax: 100, sessionBytesMax: 300, allBytesMax: 8_000 };
     const sessions = new Sessions(limits);
     sessions.write(1, put('a', ''));

@@ -7,7 +7,7 @@ import { ALL, between, bytes, increment, put, remove, request, Store } from './s
 const expire = (sessions: Sessions, atMs: number, term = TERM): Reply =>
   sessions.outside({ type: 'sessionExpire', ids: [sessions.id], term: TERM }, atMs, term);
 
-describe('a repeated request', () => {
+describe('a retried request', () => {
   test('gets its original reply, and changes nothing', () => {
     const sessions = new Sessions();
     const first = sessions.write(1, increment('n', 5n));
@@ -21,7 +21,7 @@ describe('a repeated request', () => {
     expect(sessions.store.machine.history.eventCount).toBe(2);
   });
 
-  test('also gets its original refusal, although it would succeed now', () => {
+  test('gets its original refusal, even if it would succeed now', () => {
     const sessions = new Sessions();
     sessions.store.run(put('a', '1'));
     const refused = sessions.write(1, put('a', '2', { conditions: [{ type: 'absent' }] }));
@@ -31,7 +31,7 @@ describe('a repeated request', () => {
     expect(sessions.store.get('a')).toBeNull();
   });
 
-  test('is applied once in each of two sessions, and each time without one', () => {
+  test('is applied once per session, and every time if it has no session', () => {
     const sessions = new Sessions();
     const other = sessions.open(0);
     for (const session of [sessions.id, other, sessions.id, other, 0n, 0n]) {
@@ -40,7 +40,7 @@ describe('a repeated request', () => {
     expect(sessions.store.reply(increment('n', 0n))).toMatchObject({ value: 4n });
   });
 
-  test('can arrive before one with a lower sequence number', () => {
+  test('gets its original reply even if a lower sequence number was applied in between', () => {
     const sessions = new Sessions();
     const third = sessions.write(3, put('a', '3'));
     expect(codeOf(sessions.write(1, put('a', '1')))).toBe('put');
@@ -48,7 +48,7 @@ describe('a repeated request', () => {
     expect(sessions.store.get('a')).toMatchObject({ version: 2 });
   });
 
-  test('gets a large reply completely, in separate memory', () => {
+  test('gets a reply whose value is a copy, not a view of a larger buffer', () => {
     const sessions = new Sessions();
     const block = Buffer.alloc(1 << 16);
     const value = new Uint8Array(block.buffer, block.byteOffset + 8, 3).fill(7);
@@ -61,7 +61,7 @@ describe('a repeated request', () => {
     expect(again.previous.value.buffer.byteLength).toBe(3);
   });
 
-  test('gets many records in one block, because a block for each would take half a second', () => {
+  test('gets all records of its reply in one buffer, because a buffer per record would be slow', () => {
     const sessions = new Sessions();
     for (const key of ['a', 'b', 'c']) sessions.store.run(put(key, key.repeat(3)));
     const first = sessions.write(1, remove(ALL, { returnPrevious: true }));
@@ -82,21 +82,21 @@ describe('a repeated request', () => {
     expect(sessions.store.reply(increment('n', 0n))).toMatchObject({ value: 2n });
   });
 
-  test('is not affected if an older copy acknowledges fewer replies', () => {
+  test('is still refused as acknowledged after a later request has carried a lower acknowledgement', () => {
     const sessions = new Sessions();
     sessions.write(3, increment('n', 1n), { acknowledgedThrough: 2 });
     sessions.write(4, increment('n', 1n), { acknowledgedThrough: 0 });
     expect(codeOf(sessions.write(2, increment('n', 1n)))).toBe('SEQUENCE_ACKNOWLEDGED');
   });
 
-  test('cannot acknowledge its own reply', () => {
+  test('gets its original reply even if it claims to acknowledge its own sequence number', () => {
     const sessions = new Sessions();
     const first = sessions.write(1, increment('n', 1n), { acknowledgedThrough: 9 });
     expect(sessions.write(1, increment('n', 1n), { acknowledgedThrough: 9 })).toEqual(first);
   });
 });
 
-describe('resolving a request', () => {
+describe('resolving a request (asking for its outcome)', () => {
   test('returns its original reply or refusal if it was applied', () => {
     const sessions = new Sessions();
     const reply = sessions.write(1, increment('n', 3n));
@@ -105,7 +105,7 @@ describe('resolving a request', () => {
     expect(sessions.resolve(2)).toMatchObject({ resolution: { type: 'applied', reply: refused } });
   });
 
-  test('that was not applied prevents it permanently, however often it is resolved or repeated', () => {
+  test('ensures that a request that was not applied is never applied, however often it is retried', () => {
     const sessions = new Sessions();
     for (let time = 0; time < 2; time += 1) {
       expect(sessions.resolve(1)).toMatchObject({ resolution: { type: 'never' } });
@@ -115,7 +115,7 @@ describe('resolving a request', () => {
     expect(sessions.write(2, increment('n', 3n))).toMatchObject({ value: 3n });
   });
 
-  test('has no answer if the request was acknowledged, is too far ahead, or has no session', () => {
+  test('fails if the request was acknowledged, its sequence number is too far ahead, or its session is unknown', () => {
     const sessions = new Sessions();
     sessions.write(2, increment('n', 3n), { acknowledgedThrough: 1 });
     const codes = [sessions.resolve(1), sessions.resolve(1_026), sessions.resolve(1, 77n)].map(codeOf);
@@ -142,7 +142,7 @@ describe('a session', () => {
     expect(sessions.store.get('n')).toBeNull();
   });
 
-  test('cannot be ended by a former leader, because the term of the entry is checked', () => {
+  test('is not expired by a command that was created in another term than that of its log entry', () => {
     const sessions = new Sessions();
     expect(expire(sessions, TTL_MS, TERM + 1)).toMatchObject({ expired: [] });
     const { machine } = sessions.store;
@@ -151,7 +151,7 @@ describe('a session', () => {
     expect(codeOf(sessions.write(1, increment('n', 1n)))).toBe('increment');
   });
 
-  test('continues if its renewal is before its end in the log', () => {
+  test('stays open if it is renewed after its deadline but before the expiry is applied', () => {
     const sessions = new Sessions();
     const renewed = sessions.outside({ type: 'sessionRenew', ids: [5n, sessions.id] }, TTL_MS + 50);
     expect(renewed).toMatchObject({ ttlsMs: [0, TTL_MS] });
@@ -161,7 +161,7 @@ describe('a session', () => {
     expect(sessions.outside({ type: 'sessionRenew', ids: [sessions.id] })).toMatchObject({ ttlsMs: [0] });
   });
 
-  test('is returned as due in the order of deadlines, up to the requested number and repeatedly', () => {
+  test('is listed as due for expiry in deadline order, up to the requested count, and listing does not remove it', () => {
     const sessions = new Sessions();
     const [second, third] = [sessions.open(1), sessions.open(2)];
     sessions.outside({ type: 'sessionRenew', ids: [sessions.id] }, 3);
@@ -180,7 +180,7 @@ describe('a session', () => {
     expect(sessions.outside({ type: 'sessionRenew', ids: [id] })).toMatchObject({ ttlsMs: [600_000] });
   });
 
-  test('cannot contain operations on sessions', () => {
+  test('is ignored for a request that opens or closes a session, which is applied directly', () => {
     const sessions = new Sessions();
     const closed = sessions.write(1, { type: 'sessionClose', id: sessions.id });
     expect(closed).toMatchObject({ closed: true });

@@ -62,8 +62,8 @@ const written = (revision: number, key: string): StateRow => {
 
 const gone = (revision: number, key: string): StateRow => ({ type: 'delete', revision, key: bytes(key) });
 
-describe('a capture', () => {
-  test('returns the records right before the floor, and then the events from the floor on', () => {
+describe('a capture of the state for a snapshot', () => {
+  test('returns the records as they were before the compaction revision, and then all later events', () => {
     const store = history();
     expect(rowsOf(store.machine.capture()).map(line)).toEqual([
       'scalars',
@@ -79,7 +79,7 @@ describe('a capture', () => {
     expect(rowsOf(store.machine.capture()).map(line)).toEqual(['scalars', 'a=2', '6 c=1']);
   });
 
-  test('keeps its data until it is returned: history is compacted in the meantime, but not cleaned up', () => {
+  test('keeps the history that it still has to return, even if that history is compacted in the meantime', () => {
     const store = history();
     const capture = store.machine.capture();
     store.run(compact(6));
@@ -88,7 +88,7 @@ describe('a capture', () => {
     expect(store.machine.cleanUp(99)).toBe(4);
   });
 
-  test('releases the history that it has returned', () => {
+  test('lets the cleanup remove history as soon as that history has been returned', () => {
     const store = history();
     store.run(compact(6));
     const capture = store.machine.capture();
@@ -108,7 +108,7 @@ describe('a capture', () => {
     expect(store.machine.history.eventCount).toBe(1);
   });
 
-  test('keeps everything that it has not returned yet', () => {
+  test('restores to the same digest even if a compaction and cleanups run while it is being read', () => {
     const store = new Store();
     // Each value has its own memory, which is freed with it.
     for (const letter of 'abcd') store.run(put('k', letter.repeat(20_000)));
@@ -124,7 +124,7 @@ describe('a capture', () => {
     expect(restored(rows).digest()).toBe(capture.digest);
   });
 
-  test('is the only one at a time, returns its rows once, and returns none after its release', () => {
+  test('throws if another capture is open, if it is read twice, or if it is read after its release', () => {
     const { machine } = history();
     const capture = machine.capture();
     expect(() => machine.capture()).toThrow('one snapshot is made at a time');
@@ -155,7 +155,7 @@ describe('a capture', () => {
 });
 
 describe('a state that was captured while thousands of rows changed', () => {
-  test('is restored with every key, although keys are added and deleted around the current position', () => {
+  test('is restored with every key, although keys were added and deleted while the capture was read', () => {
     const store = new Store();
     const count = 2_000;
     store.run(...Array.from({ length: count }, (_, i) => put(keyOf(i), 'before')));
@@ -210,8 +210,8 @@ describe('a state that was captured while thousands of rows changed', () => {
   });
 });
 
-describe('a restored state', () => {
-  test('repeats the reply to an answered request of a session, and not to an acknowledged one', () => {
+describe('a state restored from a snapshot', () => {
+  test('answers a retried request with the original reply, and refuses one that was already acknowledged', () => {
     const sessions = new Sessions();
     sessions.write(1, increment('n', 1n));
     sessions.write(2, increment('n', 1n), { acknowledgedThrough: 1 });
@@ -230,7 +230,7 @@ describe('a restored state', () => {
     expect(store.get('n')).toMatchObject({ value: bytes('2'), version: 2 });
   });
 
-  test('contains leases that only its history mentions no more than the original did', () => {
+  test('does not bring back a revoked lease that its history still mentions', () => {
     const store = new Store();
     store.run({ type: 'leaseGrant', id: 5n, ttlMs: 100 }, { type: 'leaseGrant', id: 6n, ttlMs: 100 });
     store.run(put('a', ''), compact(2));
@@ -242,7 +242,7 @@ describe('a restored state', () => {
     expect(machine.digest()).toBe(store.machine.digest());
   });
 
-  test('does not know the age of its history, so a leader keeps it for the whole retention time again', () => {
+  test('does not know the age of its history, so no compaction is due until the retention time has passed again', () => {
     const store = new Store();
     const kept = { keptMs: 60_000, keptRevisions: 1_000_000 };
     for (let second = 0; second <= 100; second++) store.runAt(second * 1_000, put('k', String(second)));
@@ -256,7 +256,7 @@ describe('a restored state', () => {
   });
 });
 
-describe('invalid rows are refused:', () => {
+describe('restoring a snapshot fails on invalid rows:', () => {
   const scalars = { type: 'scalars', appliedIndex: 1, clusterTimeMs: 0, revision: 3, floor: 0 } as const;
   const sound: readonly StateRow[] = [scalars, written(2, 'a'), written(3, 'b')];
 
@@ -276,7 +276,7 @@ describe('invalid rows are refused:', () => {
   });
 });
 
-test('reads of earlier revisions return the same before and after, from the floor on', () => {
+test('reads at earlier revisions return the same results before and after a snapshot is restored', () => {
   const store = history();
   store.run(compact(4));
   const machine = restored(rowsOf(store.machine.capture()));

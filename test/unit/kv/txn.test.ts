@@ -75,14 +75,14 @@ describe('a comparison', () => {
     expect(reply).toMatchObject({ type: 'txn', succeeded: holds, revision: 5 });
   });
 
-  test('that fails makes the whole list fail, and an empty list succeeds', () => {
+  test('that fails makes the transaction take the other branch, and a transaction without comparisons succeeds', () => {
     const compares = [compared(one('a'), '=', value('1')), compared(one('b'), '=', value('1'))];
     expect(filled().reply(txn({ when: compares }))).toMatchObject({ succeeded: false });
     expect(filled().reply(txn({}))).toMatchObject({ succeeded: true });
   });
 });
 
-test('all changes have the same revision, and each step sees the changes before it', () => {
+test('all changes of a transaction have the same revision, and each step sees the changes of the earlier steps', () => {
   const store = filled();
   const reply = store.reply(
     txn({ do: [get('c'), set('c', '41'), get('c'), add('n', 2n), drop(one('a')), { ...SCAN, range: ALL }] }),
@@ -112,19 +112,22 @@ test.each([
   ['a condition', { ...put('b', '3', { conditions: [{ type: 'absent' }] }) }, 'CONFLICT'],
   ['what is no counter', increment('word', 1n), 'NOT_A_COUNTER'],
   ['a sum beyond 64 bits', increment('big', 1n), 'COUNTER_OVERFLOW'],
-] as const)('a step that fails on %s undoes all and is named', (_what, step, code) => {
-  const store = filled();
-  store.run(put('word', 'x'), put('big', '9223372036854775807'), compact(3), put('d', '4'));
-  const before = { contents: contents(store), digest: store.machine.digest() };
-  const steps = [set('a', 'again'), drop(one('d')), add('n', 1n), write(step)];
-  const reply = store.reply(txn({ do: [set('c', '1'), txn({ do: steps })] }));
-  expect(failedAt(reply)).toBe(`do[1].do[3]: ${code}`);
-  expect(reply.type === 'failure' && reply.revision).toBe(7);
-  expect({ contents: contents(store), digest: store.machine.digest() }).toEqual(before);
-  expect(store.reply(put('z', ''))).toMatchObject({ revision: 8 });
-});
+] as const)(
+  'a step that fails on %s undoes the whole transaction, and the error names that step',
+  (_what, step, code) => {
+    const store = filled();
+    store.run(put('word', 'x'), put('big', '9223372036854775807'), compact(3), put('d', '4'));
+    const before = { contents: contents(store), digest: store.machine.digest() };
+    const steps = [set('a', 'again'), drop(one('d')), add('n', 1n), write(step)];
+    const reply = store.reply(txn({ do: [set('c', '1'), txn({ do: steps })] }));
+    expect(failedAt(reply)).toBe(`do[1].do[3]: ${code}`);
+    expect(reply.type === 'failure' && reply.revision).toBe(7);
+    expect({ contents: contents(store), digest: store.machine.digest() }).toEqual(before);
+    expect(store.reply(put('z', ''))).toMatchObject({ revision: 8 });
+  },
+);
 
-test('a read of a removed revision undoes the whole transaction', () => {
+test('a read of a compacted revision undoes the whole transaction', () => {
   const store = filled();
   store.run(compact(3));
   const read = { type: 'past', revision: 2, read: { type: 'get', keys: [bytes('a')] } } as const;
@@ -132,7 +135,7 @@ test('a read of a removed revision undoes the whole transaction', () => {
   expect(contents(store)).toBe('a=1@2 b=2@4');
 });
 
-test('nested comparisons are evaluated before any change', () => {
+test('the comparisons of a nested transaction see the state from before the outer transaction', () => {
   const store = filled();
   const inner = txn({
     when: [compared(one('a'), '=', value('1'))],
@@ -149,11 +152,14 @@ test.each([
   ['a put, then a deletion of its range', [set('k', '1'), drop(ALL)], 'do[1]: DUPLICATE_KEY'],
   ['a deletion, then a put of what it deleted', [drop(ALL), set('a', '1')], 'do[1]: DUPLICATE_KEY'],
   ['a put in a nested one', [set('k', '1'), txn({ do: [set('k', '2')] })], 'do[1].do[0]: DUPLICATE_KEY'],
-] as const)('%s of one key are refused at apply too', (_what, steps, verdict) => {
-  const store = filled();
-  expect(failedAt(store.reply(txn({ do: [...steps] })))).toBe(verdict);
-  expect(store.machine.revision).toBe(4);
-});
+] as const)(
+  'a transaction that writes one key twice fails with DUPLICATE_KEY when it is applied: %s',
+  (_what, steps, verdict) => {
+    const store = filled();
+    expect(failedAt(store.reply(txn({ do: [...steps] })))).toBe(verdict);
+    expect(store.machine.revision).toBe(4);
+  },
+);
 
 test('deleting a key twice is the same as deleting it once', () => {
   const store = filled();
@@ -161,7 +167,7 @@ test('deleting a key twice is the same as deleting it once', () => {
   expect(reply).toMatchObject({ results: [{ deleted: 1 }, { deleted: 1 }, { deleted: 0 }] });
 });
 
-test('its changes are returned as one earlier revision', () => {
+test('a read at an earlier revision sees either all changes of a transaction or none', () => {
   const store = filled();
   store.run(txn({ do: [set('a', '9'), drop(one('b'))] }), put('b', 'later'));
   const read = { type: 'get', keys: [bytes('a'), bytes('b')] } as const;
@@ -169,7 +175,7 @@ test('its changes are returned as one earlier revision', () => {
   expect(store.past(5, read)).toMatchObject({ result: { records: [{ value: bytes('9') }, null] } });
 });
 
-test('a failed transaction keeps the history of a key that it has recreated', () => {
+test('a transaction that recreates a deleted key and then fails leaves the history of that key intact', () => {
   const store = filled();
   store.run(remove(one('a')), put('word', 'x'));
   expect(failedAt(store.reply(txn({ do: [set('a', 'again'), add('word', 1n)] })))).toBe(

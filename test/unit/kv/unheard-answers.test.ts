@@ -45,7 +45,7 @@ function filled(): StateMachine {
   return machine;
 }
 
-test('values that no client of this node receives are not read from outside memory, and the state changes as usual', () => {
+test('a write whose reply no local client awaits reads no values from disk, and changes the state as usual', () => {
   const [heard, unheard] = [filled(), filled()];
   const { coldReads } = unheard.values;
   const told = apply(heard, tellingOperations, true);
@@ -57,7 +57,7 @@ test('values that no client of this node receives are not read from outside memo
   expect(untold[4]).toEqual(told[4]);
 });
 
-test('values that affect the result are always read', () => {
+test('values that a comparison or an increment needs are read from disk even if no local client awaits the reply', () => {
   const [heard, unheard] = [filled(), filled()];
   const operand = { type: 'value', value: bytes(VALUE) } as const;
   const when = [{ target: one('key 1'), operator: '=', operand }] as const;
@@ -75,7 +75,7 @@ test('values that affect the result are always read', () => {
   expect(unheard.digest()).toBe(heard.digest());
 });
 
-test('values that a session keeps are always read', () => {
+test('a reply that a session keeps contains its values even if no local client awaits it', () => {
   const [heard, unheard] = [filled(), filled()];
   const [opened] = apply(heard, [{ type: 'sessionOpen', ttlMs: 1_000 }], true);
   apply(unheard, [{ type: 'sessionOpen', ttlMs: 1_000 }], false);

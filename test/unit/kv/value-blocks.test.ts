@@ -37,7 +37,7 @@ function expectAll(store: Store, count: number): void {
   );
 }
 
-test('memory stays within its budget, and all data is available', () => {
+test('values beyond the memory budget move to disk, and all of them can still be read', () => {
   const store = storeWith(new MemoryBlocks());
   for (let round = 0; round < 10; round += 1) {
     fill(store, 100, round * 100);
@@ -47,7 +47,7 @@ test('memory stays within its budget, and all data is available', () => {
   expectAll(store, 1_000);
 });
 
-test('comparing versions reads no values', () => {
+test('comparing versions in a transaction reads no values from disk', () => {
   const store = storeWith(new MemoryBlocks());
   fill(store, 1_000);
   const { coldReads } = store.machine.values;
@@ -57,7 +57,7 @@ test('comparing versions reads no values', () => {
   expect(store.machine.values.coldReads).toBe(coldReads);
 });
 
-test('a write that returns no value reads none', () => {
+test('a write that returns no value reads no value from disk', () => {
   const store = storeWith(new MemoryBlocks());
   fill(store, 1_000);
   const { coldReads } = store.machine.values;
@@ -73,7 +73,7 @@ test('a write that returns no value reads none', () => {
   expect(conflict).toMatchObject({ failure: { code: 'CONFLICT', current } });
 });
 
-test('listing or counting keys of an earlier revision reads no values, not even filtered ones', () => {
+test('a keys-only scan, a count and a scan that filters out all records read no values from disk', () => {
   const store = storeWith(new MemoryBlocks());
   fill(store, 1_000);
   const { revision } = store.machine;
@@ -96,7 +96,7 @@ test('listing or counting keys of an earlier revision reads no values, not even 
   expect(store.machine.values.coldReads).toBe(coldReads);
 });
 
-test('while there is no room outside, values stay in memory, and they move when there is', () => {
+test('values stay in memory while the disk is full, and move to disk when it has room again', () => {
   const cold = new FullBlocks();
   const store = storeWith(cold);
   fill(store, 2_000);
@@ -110,7 +110,7 @@ test('while there is no room outside, values stay in memory, and they move when 
   expectAll(store, 6_000);
 });
 
-test('a scan does not change which values are in memory, and repeatedly read ones return to it', () => {
+test('a scan loads no values back into memory, but repeated gets of one key do', () => {
   const store = storeWith(new MemoryBlocks());
   fill(store, 1_000);
   const before = store.machine.values;
@@ -125,7 +125,7 @@ test('a scan does not change which values are in memory, and repeatedly read one
   expect(store.machine.values.coldReads).toBe(coldReads);
 });
 
-test('values that many refused writes return are moved to memory, as those of many reads are', () => {
+test('a value that many refused writes return is loaded back into memory instead of being read each time', () => {
   const store = storeWith(new MemoryBlocks());
   fill(store, 1_000);
   const { coldReads } = store.machine.values;
@@ -134,7 +134,7 @@ test('values that many refused writes return are moved to memory, as those of ma
   expect(store.machine.values.coldReads - coldReads).toBeLessThanOrEqual(8);
 });
 
-test('one remaining key in each block does not keep the whole blocks', () => {
+test('blocks that each hold only one live value are repacked, so their disk space is freed', () => {
   const cold = new MemoryBlocks();
   const store = storeWith(cold);
   for (let round = 0; round < 400; round += 1) {
@@ -149,7 +149,7 @@ test('one remaining key in each block does not keep the whole blocks', () => {
   expectAll(store, 400);
 });
 
-test('a small value in the history does not keep the large ones beside it', () => {
+test('a small value in the history does not keep the compacted large values of its block from being freed', () => {
   const store = storeWith(new MemoryBlocks());
   const large = 'x'.repeat(KIB / 4);
   for (let key = 0; key < 400; key += 1) {
@@ -168,7 +168,7 @@ test('a small value in the history does not keep the large ones beside it', () =
   expect(past).toMatchObject({ result: { records: keys.map(() => ({ value: bytes('old') })) } });
 });
 
-test('when everything is deleted, also from history, no data is left outside', () => {
+test('no values are left on disk after all keys are deleted and the history is compacted', () => {
   const cold = new MemoryBlocks();
   const store = storeWith(cold);
   fill(store, 1_000);

@@ -27,7 +27,7 @@ test("a paused follower processes its leader's messages before it starts an elec
   expect(cluster.status('B').leader).toBe('A');
 });
 
-test('after all nodes were paused, the leader sends one more heartbeat round before it steps down', () => {
+test('after all nodes were paused for longer than an election timeout, the leader stays and no election starts', () => {
   const cluster = ledByA();
   holdUp(cluster, 'A', 'B', 'C');
   cluster.run(640);
@@ -37,7 +37,7 @@ test('after all nodes were paused, the leader sends one more heartbeat round bef
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
 });
 
-test('a follower without a leader starts an election, and a second pause does not extend its timeout', () => {
+test('a paused follower whose leader has crashed starts a pre-vote, and a second pause does not delay it further', () => {
   const cluster = ledByA();
   cluster.crash('A');
   holdUp(cluster, 'B');
@@ -80,7 +80,7 @@ function heldUpBefore(answer: 'preVoteReply' | 'voteReply'): Cluster {
   return cluster;
 }
 
-test('a candidate that was paused during its pre-vote does not wait a whole timeout for votes again', () => {
+test('a node that was paused for a minute during its pre-vote retries a failed election after the usual timeout', () => {
   const cluster = heldUpBefore('preVoteReply');
   cluster.run(1_200);
   expect(cluster.told(/ A (is a|starts a pre-vote)/u)).toMatch(
@@ -88,7 +88,7 @@ test('a candidate that was paused during its pre-vote does not wait a whole time
   );
 });
 
-test('a leader that was paused before its election detects the loss of its quorum as fast as others', () => {
+test('a leader that was paused for a minute during its election still steps down promptly without a quorum', () => {
   const cluster = heldUpBefore('voteReply');
   cluster.heal();
   cluster.run(200);

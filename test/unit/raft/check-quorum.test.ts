@@ -103,7 +103,7 @@ test('a follower that can send but not receive keeps requesting pre-votes, and a
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
 });
 
-test('a paused leader detects the loss of its quorum at its first step, before it sends or accepts anything', () => {
+test('a leader that resumes after a long pause steps down before it sends or accepts anything', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.story();
@@ -171,7 +171,7 @@ test('a paused leader detects the loss of its quorum at its first step, before i
   `);
 });
 
-test('answers that were queued while the leader was paused do not prove that it still has a quorum', () => {
+test('an answer that arrives late counts for the quorum check from the time when its append was sent', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.hold(({ to }) => to === 'A');

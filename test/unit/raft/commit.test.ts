@@ -73,7 +73,7 @@ test('entries of an earlier term commit only with the no-op of the leader (Raft 
   expect(cluster.status('B').committed).toBe(3);
 });
 
-test('a leader may commit without its own disk, but applies only what its own disk has', () => {
+test('a leader can commit an entry before its own disk has it, but applies the entry only after that', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -101,7 +101,7 @@ test('a leader may commit without its own disk, but applies only what its own di
   `);
 });
 
-test('a commit index is sent with the next append, or slightly later by itself, or at once to a node that waits for it', () => {
+test('a new commit index is sent with the next append or after a short delay, but at once to a waiting follower', () => {
   const cluster = new Cluster('ABC', { commitDelayMs: 3 }).start();
   cluster.run(310);
   cluster.story();
@@ -151,7 +151,7 @@ test('a single voter commits an entry when it is on its own disk, not before', (
   `);
 });
 
-test('proposals are refused above the limit of uncommitted bytes, but one is always accepted', () => {
+test('proposals beyond the limit of uncommitted bytes are refused, unless no other proposal is uncommitted', () => {
   const cluster = new Cluster('ABC', { uncommittedBytesMax: 3 }).start();
   cluster.run(300);
   cluster.story();

@@ -63,7 +63,7 @@ test('a follower that lacks compacted entries fetches a snapshot, restarts from 
   expect(cluster.disk('C').base).toEqual({ index: 6, term: 1 });
 });
 
-test('a follower that needs a snapshot still counts for the quorum and for reads, and is not taken for an older copy', () => {
+test('a follower that needs a snapshot still counts for the quorum check and for confirming reads', () => {
   const cluster = lagging();
   cluster.heal();
   cluster.cut('A-B', 'B-C');
@@ -102,7 +102,7 @@ test('a follower that needs a snapshot gets one offer per heartbeat, whatever it
   }
 });
 
-test('if the leader has compacted further, a snapshot before its new base is not sufficient, and one that reaches it is', () => {
+test('a follower must fetch a second snapshot if the leader has compacted beyond the first one in the meantime', () => {
   const cluster = lagging();
   cluster.heal();
   cluster.run(100);
@@ -131,7 +131,7 @@ test('if the leader has compacted further, a snapshot before its new base is not
   `);
 });
 
-test("a follower that is served from the leader's disk needs a snapshot when the remaining entries are compacted", () => {
+test('a follower is offered a snapshot if the entries that the leader is reading for it are compacted', () => {
   const cluster = readingForC();
   cluster.say('A reads 2 and 3 for C, and they go before the disk answers');
   cluster.compact('A', 3);
@@ -146,7 +146,7 @@ test("a follower that is served from the leader's disk needs a snapshot when the
   `);
 });
 
-test('a follower that has the entry at the base continues from there, although it did not know that it is committed', () => {
+test('a follower that already has the last compacted entry commits up to it instead of fetching the snapshot', () => {
   const cluster = new Cluster('ABC');
   cluster.preload('A', 1, 1, 1);
   cluster.preload('B', 1, 1, 1);
@@ -220,7 +220,7 @@ test('a new leader with a longer log can send entries that the old leader had co
   expect(cluster.applied('C')).toEqual(['1@1 noop', '2@1 a', '3@1 b', '4@1 c', '5@1 d', '6@1 e', '7@2 noop']);
 });
 
-test('logs that conflict above the base are repaired with entries, because the term at the base is still known', () => {
+test('a follower whose log conflicts only after the compacted entries is repaired without a snapshot', () => {
   const cluster = parting([1, 1, 1, 2, 2]);
   expect(cluster.told(/[AC] → [AC]| C has/u)).toMatchInlineSnapshot(`
     "  350 A → C term 4: append after 4@3: no entries, commit 5
@@ -237,7 +237,7 @@ test('logs that conflict above the base are repaired with entries, because the t
   `);
 });
 
-test('logs that conflict at or below the base are replaced by a snapshot', () => {
+test('a follower whose log conflicts within the compacted entries is repaired with a snapshot', () => {
   const cluster = parting([1, 2, 2, 2]);
   cluster.install('C', cluster.disk('A').snapshot);
   cluster.run(50);
@@ -276,7 +276,7 @@ function parting(terms: readonly number[]): Cluster {
   return cluster;
 }
 
-test('after a reconnection, a peer that has not answered yet is probed from the base on', () => {
+test('after a reconnection, the leader probes a peer that has never answered at the last compacted entry', () => {
   const cluster = new Cluster('ABC');
   for (const name of 'ABC') cluster.preload(name, 1, 1, 1);
   cluster.start();
@@ -329,7 +329,7 @@ test('compaction removes entries from memory, and keeps the later ones', () => {
   expect(cluster.applied('B')).toContain('7@1 f');
 });
 
-test('the storage may report a compaction late or repeatedly, but only of applied entries', () => {
+test('a late or repeated report of a compaction is ignored, and one beyond the applied index throws', () => {
   const cluster = lagging();
   const { base } = cluster.status('A');
   cluster.input('A', { type: 'compacted', base: 5 }, { type: 'compacted', base: 3 });
@@ -341,7 +341,7 @@ test('the storage may report a compaction late or repeatedly, but only of applie
   );
 });
 
-test('invalid information about a base is counted and ignored', () => {
+test('a snapshot offer or an append with an impossible log position is counted as malformed and ignored', () => {
   const cluster = lagging();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
   cluster.compact('B', 6);
@@ -351,7 +351,7 @@ test('invalid information about a base is counted and ignored', () => {
   expect(cluster.status('B')).toMatchObject({ malformed: 2, last: { index: 6, term: 1 } });
 });
 
-test("while the leader's disk is compacting entries that a follower lacks, the leader does not read them repeatedly", () => {
+test('a leader that finds entries gone from its disk does not read them again, and later offers a snapshot', () => {
   const cluster = readingForC();
   cluster.disk('A').compact(cluster.status('A'), 3);
   cluster.answerFetches('A');

@@ -57,9 +57,9 @@ const FIVE = ['A', 'B', 'C', 'D', 'E'];
 /** The tests take a second on an idle machine, and many times that on a busy one. */
 const LONG = { timeout: 60_000 };
 
-describe('one stable leader within four election timeouts', LONG, () => {
+describe('a cluster has one stable leader within four election timeouts', LONG, () => {
   test.each(['A', 'B', 'C'])(
-    'in every graph of three nodes in which two are connected in both directions, after %s',
+    'in every network of three nodes with at least one two-way link, when %s was the leader before',
     (leader) => {
       let graphs = 0;
       for (let bits = 0; bits < 64; bits += 1) {
@@ -75,7 +75,7 @@ describe('one stable leader within four election timeouts', LONG, () => {
     },
   );
 
-  test('in sampled graphs of five nodes in which one is connected with two others in both directions', () => {
+  test('in random networks of five nodes in which some node has two-way links to two others', () => {
     const random = new RandomSource(3).stream('graphs');
     const names = 'ABCDE';
     for (let count = 0; count < 60; ) {

@@ -5,7 +5,7 @@ import { bytes, Cluster } from './cluster.ts';
 const AMONG_OTHERS = ['B-C', 'B-D', 'B-E', 'C-D', 'C-E', 'D-E'];
 const OTHERS = ['B', 'C', 'D', 'E'];
 
-test('the only node that reaches a quorum first pulls the entries that its older log lacks, and then wins', () => {
+test('the only node that reaches a quorum fetches the entries that it lacks from a voter, and then wins', () => {
   const cluster = new Cluster('ABCDE');
   cluster.preload('A', 1, 1);
   cluster.preload('B', 1, 1, 1);
@@ -60,7 +60,7 @@ test('the only node that reaches a quorum first pulls the entries that its older
   `);
 });
 
-test('pulled entries replace a conflicting part of the log completely and in a separate term', () => {
+test('a node replaces its conflicting entries with those fetched from a voter in one write, under a new term', () => {
   const cluster = new Cluster('ABCDE', { appendBytesMax: 1 });
   cluster.preload('A', 1, 1, 2, 2);
   for (const name of OTHERS) cluster.preload(name, 1, 1, 1, 1, 3);
@@ -85,7 +85,7 @@ test('pulled entries replace a conflicting part of the log completely and in a s
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 5, committed: 6 });
 });
 
-test('pulled entries are acknowledged to a leader of the same term only up to the index that it has matched', () => {
+test('a node that fetched entries from a voter acknowledges to a leader only what that leader has matched', () => {
   const cluster = new Cluster('ABCDE');
   cluster.preload('A', 1);
   for (const name of OTHERS) cluster.preload(name, 1, 2, 2);
@@ -107,7 +107,7 @@ test('pulled entries are acknowledged to a leader of the same term only up to th
   `);
 });
 
-test('the refusing voter reads entries that are no longer in memory from its disk, and drops them if its log has changed', () => {
+test('a voter does not send the entries that it read from disk for a candidate if its log has changed since', () => {
   const cluster = new Cluster('ABCDE', { tailBytesMax: 0, appendBytesMax: 2 });
   cluster.preload('A', 1);
   for (const name of OTHERS) cluster.preload(name, 1, 2, 2, 2);
@@ -138,7 +138,7 @@ test('the refusing voter reads entries that are no longer in memory from its dis
   expect(cluster.status('A')).toMatchObject({ role: 'leader', committed: cluster.status('A').last.index });
 });
 
-test('a voter that has compacted the missing entries cannot send them, so the next one is asked', () => {
+test('a candidate asks the next voter for missing entries if the first one has compacted them', () => {
   const cluster = compacted('BC');
   cluster.run(600);
   expect(cluster.told(/pull request|pull reply| A leads/u)).toMatchInlineSnapshot(`
@@ -152,7 +152,7 @@ test('a voter that has compacted the missing entries cannot send them, so the ne
   `);
 });
 
-test('entries that all other nodes have compacted cannot be pulled, so there is no leader until another link works', () => {
+test('if all voters have compacted what the only possible candidate lacks, no leader is elected until links heal', () => {
   const cluster = compacted('BCDE');
   cluster.run(900);
   expect(cluster.told(/pull request|pull reply/u)).toMatchInlineSnapshot(`
@@ -198,7 +198,7 @@ function compacted(names: string): Cluster {
   return cluster;
 }
 
-test('a voter with a leader answers no pull, because entries come from the leader', () => {
+test('a follower that has a leader ignores the request of a candidate for entries', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.story();
@@ -209,7 +209,7 @@ test('a voter with a leader answers no pull, because entries come from the leade
   expect(cluster.status('B').term).toBe(1);
 });
 
-test('a node that could not win pulls nothing, however often it is refused', () => {
+test('a node that cannot reach a quorum fetches no entries from voters, however often it is refused', () => {
   const cluster = new Cluster('ABCDE');
   cluster.preload('A', 1);
   for (const name of OTHERS) cluster.preload(name, 1, 2);
@@ -220,7 +220,7 @@ test('a node that could not win pulls nothing, however often it is refused', () 
   expect(cluster.status('A').last).toEqual({ index: 1, term: 1 });
 });
 
-test("a normal failover pulls nothing: the node with the newer log wins before the other one's second round", () => {
+test('in a normal failover, the node with the newer log wins and no node fetches entries from a voter', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.cut('A>B');

@@ -39,7 +39,7 @@ test('a first election has a pre-vote, persists its votes and ends with a commit
   `);
 });
 
-test('heartbeats without news change nothing', () => {
+test('an idle cluster exchanges only heartbeats and keeps its leader and term', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(350);
   cluster.story();
@@ -122,7 +122,7 @@ test("a node votes once per term, and repeats that vote only while the candidate
   `);
 });
 
-test('a vote in a term that is already on disk is also written and sent', () => {
+test('a node that already has the term on disk still persists its vote in that term and then sends it', () => {
   const cluster = new Cluster('ABC').start();
   const [a, b] = [cluster.status('A').id, cluster.status('B').id];
   cluster.deliver({ type: 'voteReply', from: a, to: b, term: 1, granted: false });
@@ -166,7 +166,7 @@ test('a candidate counts its own vote when that vote is on disk, not when an old
   `);
 });
 
-test('refused requests do not reset the election timer, however many there are', () => {
+test('refusing vote requests does not reset the election timer of a node, however many there are', () => {
   const cluster = new Cluster('ABC');
   cluster.preload('A', 1);
   cluster.start();

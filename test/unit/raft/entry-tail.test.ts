@@ -12,7 +12,7 @@ function push(tail: EntryTail, index: number): WeakRef<Uint8Array> {
   return new WeakRef(data);
 }
 
-it('keeps no reference to entries that have left it', async () => {
+it('entries that are evicted from the in-memory tail of the log can be garbage collected', async () => {
   const tail = new EntryTail(1);
   const entries = Array.from({ length: 10 }, (_, place) => push(tail, place + 1));
   tail.evict(10, 3_500);

@@ -12,7 +12,7 @@ function explained(): { readonly cluster: Cluster; readonly reasons: string[] } 
   return { cluster, reasons };
 }
 
-test("a refused pre-vote contains the time since the leader's last message", () => {
+test('the explanation for a refused pre-vote says how long ago the leader was heard', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-C');
   cluster.run(500);
@@ -25,14 +25,14 @@ test("a refused pre-vote contains the time since the leader's last message", () 
   `);
 });
 
-test('a leader without followers gives the reason why it steps down', () => {
+test('a leader that steps down explains that no majority has answered', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-B', 'A-C');
   cluster.run(600);
   expect(reasons).toContain('this node gives up leadership: no majority has answered for 600 ms');
 });
 
-test('a refused vote contains the last position of both logs', () => {
+test('the explanation for a refused vote names the last entry of both logs', () => {
   const { cluster, reasons } = explained();
   cluster.cut('A-C');
   cluster.propose('A', 'x');

@@ -53,7 +53,7 @@ test('one follower that loses its link does not replace the leader, because the 
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1 });
 });
 
-test('a closed link that opens again has no effect after the next message of the leader', () => {
+test('a link to the leader that closes and reopens at once causes no election', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(340);
   cluster.story();
@@ -63,7 +63,7 @@ test('a closed link that opens again has no effect after the next message of the
   expect(cluster.story()).toBe('');
 });
 
-test('without a link to the leader, a follower that still gets its messages starts an election after two silent heartbeats', () => {
+test('a follower whose link to the leader is reported closed starts a pre-vote only after two missed heartbeats', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(340);
   cluster.story();
@@ -94,7 +94,7 @@ test('a starting cluster has a leader soon after its nodes have connected, not a
   `);
 });
 
-test('if the first candidate is missing, the next one starts an election a heartbeat later', () => {
+test('if the first node of a starting cluster is down, the second one starts the election a heartbeat later', () => {
   const cluster = new Cluster('ABC').start();
   cluster.crash('A');
   cluster.run(50);
@@ -106,7 +106,7 @@ test('if the first candidate is missing, the next one starts an election a heart
   `);
 });
 
-test('a candidate whose early requests are lost keeps its normal election timeout', () => {
+test('a starting node whose early pre-vote requests are lost tries again at its normal election timeout', () => {
   const cluster = new Cluster('ABC').start();
   cluster.cut('A-B', 'A-C', 'B-C');
   for (const [one, other] of ['AB', 'AC', 'BC']) meet(cluster, one, other);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Cluster } from './cluster.ts';
 
-test('a peer that has fewer entries than it acknowledged is reported, and no other peer is', () => {
+test('the leader reports a follower that has lost entries it had acknowledged, and no other follower', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.propose('A', 'x', 'y');
@@ -23,7 +23,7 @@ test('a peer that has fewer entries than it acknowledged is reported, and no oth
   `);
 });
 
-test('a peer whose last acknowledged entry was replaced by another one is reported too', () => {
+test('the leader reports a follower that now has a different entry at an index it had acknowledged', () => {
   const cluster = new Cluster('ABC');
   cluster.preload('A', 1, 2);
   cluster.preload('B', 1, 1, 1);
@@ -49,7 +49,7 @@ test('a peer whose last acknowledged entry was replaced by another one is report
   `);
 });
 
-test('a late refusal from before an acknowledgement does not make a peer suspicious', () => {
+test('a delayed refusal that predates an acknowledgement does not make the leader report lost entries', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.cut('A-B');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 
-test('a leader whose disk hangs hands over after three election timeouts', () => {
+test('a leader whose disk hangs transfers leadership after three election timeouts', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -50,7 +50,7 @@ test('a leader that cannot commit and finds no successor steps down and starts n
   expect(cluster.wakeAt('A')).toBeGreaterThan(cluster.now + 300);
 });
 
-test('it also does so while its followers forward one write after the other', () => {
+test('a leader that cannot commit steps down even while data keeps arriving from its followers', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.stallDisk('B', 'C');
@@ -72,7 +72,7 @@ test('a single node remains the leader while its disk hangs, and commits when th
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 1, committed: 2 });
 });
 
-test('a leader does not count as stuck while distant followers catch up', () => {
+test('a leader that cannot commit yet stays the leader while a follower that is far behind catches up', () => {
   const cluster = new Cluster('AB', { windowMessages: 1, appendBytesMax: 1 });
   cluster.preload('A', ...Array.from({ length: 300 }, () => 1));
   cluster.start();
@@ -85,7 +85,7 @@ test('a leader does not count as stuck while distant followers catch up', () => 
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 2, committed: 0, transferTarget: null });
 });
 
-test('a leader does not count as stuck while a large entry is being sent over a slow link, however long that takes', () => {
+test('a leader stays the leader while a large entry is being sent over a slow link, however long that takes', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.hold(({ from }) => from === 'A');

@@ -32,7 +32,7 @@ test('an old leader removes its uncommitted entries and takes those of the new l
   expect(cluster.applied('A')).toEqual(cluster.applied('B'));
 });
 
-test('hints skip whole terms: a follower with a long tail of two other terms is repaired after two refusals', () => {
+test('a follower with conflicting entries of two terms is repaired after two refusals, one for each term', () => {
   const cluster = new Cluster('ABC');
   cluster.preload('A', 1, 1, 1, 1, 4, 4, 4, 4);
   cluster.preload('B', 1, 1, 1, 1, 4, 4, 4, 4);
@@ -72,7 +72,7 @@ test('hints skip whole terms: a follower with a long tail of two other terms is 
   expect(cluster.disk('C').entries.map(({ term }) => term)).toEqual([1, 1, 1, 1, 4, 4, 4, 4, 5]);
 });
 
-test('a late append does not remove entries of a newer one', () => {
+test('a delayed copy of an old append does not remove the entries that a newer append has added', () => {
   const cluster = new Cluster('AB').start();
   cluster.run(300);
   cluster.hold(({ type, to }) => type === 'append' && to === 'B');

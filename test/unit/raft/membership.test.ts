@@ -50,7 +50,7 @@ test('a learner votes when it is asked, because it may have been promoted withou
   `);
 });
 
-test('in a joint membership, a leader needs a majority of each half, and it then ends the joint membership', () => {
+test('in joint consensus, a node needs both majorities to be elected, and then completes the membership change', () => {
   const cluster = new Cluster('ABCDE', {}, members('ABC', 'CDE')).start();
   cluster.cut('A-D', 'A-E');
   cluster.run(350);
@@ -66,7 +66,7 @@ test('in a joint membership, a leader needs a majority of each half, and it then
   expect(cluster.status('B').membership).toEqual(members('ABC'));
 });
 
-test('the membership at the base is kept when its entry is compacted, and truncation can return to it', () => {
+test('truncating a membership entry restores the previous membership, even if its entry was compacted', () => {
   const cluster = new Cluster('ABC').start();
   const head = { type: 'append', from: nodeId('B'), to: nodeId('A'), readSeq: 0, sentAt: 0 } as const;
   const entries = [
@@ -87,7 +87,7 @@ test('the membership at the base is kept when its entry is compacted, and trunca
   expect(cluster.status('A').membership).toEqual(members('AB'));
 });
 
-test('a membership is in force when it is appended, and truncation can undo any number of them', () => {
+test('a membership takes effect when it is appended, and a truncation can undo several membership changes', () => {
   const cluster = new Cluster('ABC').start();
   const head = {
     type: 'append',
@@ -173,7 +173,7 @@ test('a majority of the new members alone cannot commit before the change itself
   expect(cluster.status('A')).toMatchObject({ committed: 4, membership: members('AD') });
 });
 
-test('only one change is allowed at a time, and none before this leader has committed an entry', () => {
+test('a second membership change is ignored while the first one is not committed', () => {
   const cluster = led();
   cluster.cut('A-B', 'A-C');
   cluster.input('A', { type: 'reconfigure', membership: members('ABCD') });
@@ -182,7 +182,7 @@ test('only one change is allowed at a time, and none before this leader has comm
   expect(cluster.status('A')).toMatchObject({ membership: members('ABCD', 'ABC'), mayReconfigure: false });
 });
 
-test('a new leader completes the change that it finds in its log', () => {
+test('a new leader completes the membership change that it finds in its log', () => {
   const cluster = led();
   cluster.hold((message) => message.type === 'appendReply');
   cluster.input('A', { type: 'reconfigure', membership: members('BCD') });
@@ -194,7 +194,7 @@ test('a new leader completes the change that it finds in its log', () => {
   expect(cluster.status(leader)).toMatchObject({ membership: members('BCD'), mayReconfigure: true });
 });
 
-test('a leader that is removed continues until the change is committed, without counting itself, and then hands over', () => {
+test('a leader that removes itself transfers leadership once the change is committed, and starts no election', () => {
   const cluster = led();
   cluster.input('A', { type: 'reconfigure', membership: members('BC') });
   cluster.run(100);
@@ -215,7 +215,7 @@ test('a leader that is removed continues until the change is committed, without 
   expect(cluster.told(/^ *\d+ A starts a pre-vote/u)).toBe('');
 });
 
-test('a new incarnation replaces the old one with the same name by joint consensus', () => {
+test('replacing a voter by a new node of the same name enters joint consensus with both as distinct members', () => {
   const [a, b, lost, next] = ['A', 'B', 'C#1', 'C#2'].map(nodeId);
   if (a === undefined || b === undefined || lost === undefined || next === undefined) expect.unreachable();
   const before = { voters: [a, b, lost], outgoing: [], learners: [next] };

@@ -52,7 +52,7 @@ test('followers with a leader refuse a pre-vote, and their term does not increas
   expect(cluster.status('B').term).toBe(1);
 });
 
-test('if a leader itself requests a vote, it has restarted, so the others do not wait for it', () => {
+test('a follower grants a pre-vote to its own leader at once, because the request shows that it no longer leads', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(310);
   cluster.story();
@@ -68,7 +68,7 @@ test('if a leader itself requests a vote, it has restarted, so the others do not
   `);
 });
 
-test('a node with a higher term gets back into the cluster by refusing the leader with the lower term', () => {
+test('a returning node with a higher term makes the leader step down, and rejoins after the next election', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');

@@ -35,7 +35,7 @@ function* assignments(values: readonly number[]): Generator<ReadonlyMap<MemberId
   }
 }
 
-test('quorumMin returns the highest value that a quorum has reached, for every membership and all progress', () => {
+test('quorumMin returns the highest value that a quorum has reached, for simple and joint memberships', () => {
   const values = [0, 3, 7, 8];
   for (const membership of memberships()) {
     for (const progress of assignments(values)) {
@@ -48,7 +48,7 @@ test('quorumMin returns the highest value that a quorum has reached, for every m
   }
 });
 
-test('a ballot is won by a quorum of granted votes, and lost when that is no longer possible', () => {
+test('an election is won when a quorum has granted its votes, and lost when that is no longer possible', () => {
   const [unknown, no, yes] = [0, 1, 2];
   for (const membership of memberships()) {
     for (const answers of assignments([unknown, no, yes])) {

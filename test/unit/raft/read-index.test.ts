@@ -17,7 +17,7 @@ test('a read is answered when a quorum has confirmed the leader after the read b
   `);
 });
 
-test('reads of one turn share a barrier, and a confirmation covers all earlier barriers', () => {
+test('a confirmation of leadership for the newest read also releases all earlier reads', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -44,7 +44,7 @@ test('reads of one turn share a barrier, and a confirmation covers all earlier b
  * the first round confirmed the second one. Here the leader numbers its barriers, and an old answer contains an old
  * number.
  */
-test('a late answer to an earlier round does not confirm a repeated read', () => {
+test('a late heartbeat answer for the first attempt of a read does not confirm its retry', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -74,7 +74,7 @@ test('a late answer to an earlier round does not confirm a repeated read', () =>
   expect(cluster.status('A').readsPending).toBe(1);
 });
 
-test('a read before the no-op is committed waits for it', () => {
+test('a read on a new leader waits until the no-op of its term is committed', () => {
   const cluster = new Cluster('ABC').start();
   cluster.stallDisk('A', 'B', 'C');
   cluster.run(310);
@@ -142,7 +142,7 @@ test('a follower refers readers to the leader, and a single voter answers at onc
  * Found by the property test. From term 3, B answers a late append of A's term 1, and A now leads term 3. If that
  * answer contained the barrier of term 1, A would mistake it for one of term 3, which no node has confirmed.
  */
-test('an answer to an earlier term does not confirm a barrier of the current one', () => {
+test('an answer to an append of an earlier term does not confirm a read in the current term', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.input('A', { type: 'read', ref: 1 });
@@ -164,7 +164,7 @@ test('an answer to an earlier term does not confirm a barrier of the current one
   expect(cluster.status('A')).toMatchObject({ role: 'leader', term: 3, readsPending: 1 });
 });
 
-test('only a quorum is asked, preferring the nodes that answered last, and the others follow if that takes too long', () => {
+test('for a read, the leader asks only a quorum of recently responsive nodes, and the others after a delay', () => {
   const cluster = new Cluster('ABCDE', { readHedgeMs: 5 }).start();
   cluster.run(300);
   cluster.linkDown('A', 'B');

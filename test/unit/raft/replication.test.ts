@@ -4,7 +4,7 @@ import { bytes, Cluster } from './cluster.ts';
 
 const propose = (ref: number, value: string): Input => ({ type: 'propose', ref, payloads: [bytes(value)] });
 
-test('all proposals of a turn are sent in one append, and the window limits the entries in transit', () => {
+test('proposals that arrive together are sent in one append, and the appends in flight per follower are limited', () => {
   const cluster = new Cluster('ABC', { windowMessages: 2 }).start();
   cluster.run(300);
   cluster.story();
@@ -68,7 +68,7 @@ test('all proposals of a turn are sent in one append, and the window limits the 
   `);
 });
 
-test('the bytes of an append are limited, but it always contains an entry', () => {
+test('an append is limited in bytes, but an entry above the limit is still sent on its own', () => {
   const cluster = new Cluster('AB', { appendBytesMax: 80, windowBytes: 70 }).start();
   cluster.run(300);
   cluster.story();
@@ -107,7 +107,7 @@ test('the bytes of an append are limited, but it always contains an entry', () =
   `);
 });
 
-test('if all messages of a window are lost, the next heartbeat detects that', () => {
+test('if all appends in flight are lost, the next heartbeat detects it and the entries are sent again', () => {
   const cluster = new Cluster('AB', { windowMessages: 2 }).start();
   cluster.run(300);
   cluster.story();
@@ -140,7 +140,7 @@ test('if all messages of a window are lost, the next heartbeat detects that', ()
   `);
 });
 
-test('a distant follower is served from disk in ranges, while the others get new entries from memory', () => {
+test('a follower that is far behind catches up with entries that the leader reads from disk in ranges', () => {
   const cluster = new Cluster('ABC', { tailBytesMax: 0, appendBytesMax: 2 }).start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');
@@ -180,7 +180,7 @@ test('a follower keeps less of the log in memory than the leader', () => {
   for (const name of ['B', 'C']) expect(cluster.status(name).tailBytes).toBeLessThanOrEqual(250);
 });
 
-test('entries that were read from disk for one leadership are not sent in another one', () => {
+test('entries that a leader began to read from disk in an earlier term are not sent after it is elected again', () => {
   const cluster = new Cluster('ABC', { tailBytesMax: 0 }).start();
   cluster.run(300);
   cluster.cut('A-C', 'B-C');
@@ -220,7 +220,7 @@ test('entries that were read from disk are not sent if the peer no longer needs 
   expect(cluster.disk('B').entries).toEqual(cluster.disk('A').entries);
 });
 
-test('if a peer has passed the entries being read, and these are then compacted, later reads for it still work', () => {
+test('a follower can still catch up after an earlier disk read for it became unnecessary and was compacted away', () => {
   const cluster = new Cluster('ABC', { tailBytesMax: 0, appendBytesMax: 2, windowMessages: 4 }).start();
   cluster.run(300);
   cluster.stallDisk('C');

@@ -5,8 +5,8 @@ import { Cluster } from './cluster.ts';
 
 const TIMING = { heartbeatMs: 50, electionTimeoutMaxMs: 600 };
 
-describe('patience', () => {
-  test('increases with the second and third harmless silence, and returns to normal 10 s later', () => {
+describe('the factor that lengthens election timeouts', () => {
+  test('rises with the second and third short silence of a peer, and returns to 1 after 10 s', () => {
     const silences = new Silences(TIMING);
     expect(silences.patience(0)).toBe(1);
     const after = [1_000, 2_000, 3_000, 4_000].map((now) => {
@@ -17,7 +17,7 @@ describe('patience', () => {
     expect([11_999, 12_000, 13_000, 14_000].map((now) => silences.patience(now))).toEqual([3, 2, 1, 1]);
   });
 
-  test('is not affected by the pauses between heartbeats or by partitions', () => {
+  test('is not raised by the normal gaps between heartbeats or by long partitions', () => {
     const silences = new Silences(TIMING);
     for (const lastedMs of [50, 149, 601, 10_000, Infinity]) silences.ended(lastedMs, 0);
     expect(silences.patience(0)).toBe(1);
@@ -26,7 +26,7 @@ describe('patience', () => {
   });
 });
 
-describe('after three harmless silences', () => {
+describe('after three short network outages that caused no election', () => {
   test('a follower waits three times as long for a silent leader', () => {
     const cluster = unsettled('A-B', 'A-C');
     cluster.cut('A-B', 'A-C');
@@ -45,7 +45,7 @@ describe('after three harmless silences', () => {
     expect(cluster.story()).toMatch('A follows no leader in term 1');
   });
 
-  test('a leader that did not hear from only one follower steps down as early as usual', () => {
+  test('a leader steps down as early as usual if the outages affected only one follower', () => {
     const cluster = unsettled('A-C');
     cluster.cut('B>A', 'C>A');
     cluster.run(600);

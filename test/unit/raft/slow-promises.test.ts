@@ -32,14 +32,14 @@ function runWithSlowDisks(cluster: Cluster, names: readonly string[], syncMs: nu
   }
 }
 
-describe('the pace of elections', () => {
-  test('is not affected while votes take no longer than a heartbeat', () => {
+describe('the extra election time for slow disks', () => {
+  test('is zero while syncing a vote takes no longer than a heartbeat', () => {
     const pace = new Pace(OPTIONS);
     for (const tookMs of [1, 10, 50]) pace.observe(tookMs, 0);
     expect(pace.slownessMs(0)).toBe(0);
   });
 
-  test('follows the slowest recent sync, and that value decreases by 100 ms per second', () => {
+  test('follows the slowest recent sync, and decreases by 100 ms per second', () => {
     const pace = new Pace(OPTIONS);
     pace.observe(450, 1_000);
     pace.observe(2, 1_000);
@@ -52,7 +52,7 @@ describe('the pace of elections', () => {
     expect(pace.slownessMs(60_000)).toBe(0);
   });
 
-  test('increases by at most one election timeout, however long a disk was stuck', () => {
+  test('is at most one election timeout, however long a disk was stuck', () => {
     const pace = new Pace(OPTIONS);
     pace.observe(3_600_000, 0);
     expect(pace.slownessMs(0)).toBe(600);
@@ -121,7 +121,7 @@ describe('the election timeout', () => {
     `);
   });
 
-  test('increases if willing voters have not answered, because their disks are slower than this one', () => {
+  test('of a candidate grows if nodes grant its pre-vote but are slow to persist their votes, so it still wins', () => {
     const cluster = new Cluster('ABC').start();
     cluster.stallDisk('B', 'C');
     cluster.run(300);
@@ -143,7 +143,7 @@ describe('the election timeout', () => {
 });
 
 describe.each([250, 450, 800])('where every sync takes %i ms', (syncMs) => {
-  test.each(['ABC', 'ABCDE'])('%s elect a leader, and it stays', (letters) => {
+  test.each(['ABC', 'ABCDE'])('the nodes %s elect a leader, and that leader stays', (letters) => {
     const names = letters.split('');
     const cluster = new Cluster(letters, { writesInFlightMax: 1 }).start();
     runWithSlowDisks(cluster, names, syncMs, 12);

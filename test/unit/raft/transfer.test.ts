@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 
-test('the named node becomes the leader when it has all entries, without waiting for a timeout', () => {
+test('the target of a leadership transfer becomes the leader once it has all entries, without a timeout', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -58,7 +58,7 @@ test('the named node becomes the leader when it has all entries, without waiting
   `);
 });
 
-test('without a name, the reachable voter with the most entries becomes the leader', () => {
+test('a leadership transfer without a target chooses the reachable voter with the most entries', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.cut('A-B');
@@ -70,7 +70,7 @@ test('without a name, the reachable voter with the most entries becomes the lead
   expect(cluster.status('C').role).toBe('leader');
 });
 
-test('a transfer without a successor ends after an election timeout, and proposals are accepted again', () => {
+test('a transfer to an unreachable node fails after an election timeout, and proposals are accepted again', () => {
   const cluster = new Cluster('ABC').start();
   cluster.run(300);
   cluster.story();
@@ -88,7 +88,7 @@ test('a transfer without a successor ends after an election timeout, and proposa
   `);
 });
 
-test('a second transfer replaces the first one, and learners, unknown nodes and the leader itself are refused', () => {
+test('a new transfer replaces a pending one; one to a learner or unknown node fails, one to the leader succeeds', () => {
   const cluster = new Cluster(
     'ABCD',
     {},

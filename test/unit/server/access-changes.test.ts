@@ -114,14 +114,14 @@ async function afterNextLook(what: string, isSo: () => boolean): Promise<void> {
   });
 }
 
-test("on a machine with a node's certificate, a program can show a token in addition", async () => {
+test('the client port accepts a WebSocket that presents a node certificate together with an access token', async () => {
   await using node = await openPorts('node-as-client');
   const offered = [CLIENT_SUBPROTOCOL, `${TOKEN_SUBPROTOCOL}${token}`];
   const socket = await opened(node.client, ours.keys('n2'), offered);
   socket.terminate();
 });
 
-test('revoked certificates of clients and nodes close their WebSockets and unfinished HTTP answers at once', async () => {
+test('revoking a client or node certificate closes its WebSockets and unfinished HTTP responses at once', async () => {
   await using node = await openPorts('revoking');
   const [app, other, n2, n3] = [
     ours.keys('app', 'client'),
@@ -182,7 +182,7 @@ test("after its token is revoked, a client's messages are ignored, also if it ne
   expect(node.received).toEqual(['before']);
 });
 
-test('files that are read while they are being written change nothing', async () => {
+test('token and revocation files that are briefly empty during a rewrite do not change who has access', async () => {
   await using node = await openPorts('rewriting');
   // Triggers the next check of the files.
   const { pending } = clock;
@@ -210,7 +210,7 @@ test('files that are read while they are being written change nothing', async ()
   socket.terminate();
 });
 
-test("a connection closes when the client's certificate expires, and stays open for a node's certificate", async () => {
+test('a connection closes when its client certificate expires, but not when its node certificate expires', async () => {
   await using node = await openPorts('expiring');
   const sockets = [
     await opened(node.client, ours.keys('app', 'client', 20)),
@@ -296,7 +296,7 @@ test('300 idle connections to a node with TLS do not block health checks', async
   for (const socket of idle) socket.destroy();
 });
 
-test('files that every user can write are refused, and a key that every user can read is logged', async () => {
+test('a world-writable token or CA file is refused, and a world-readable private key causes a warning', async () => {
   const tls = await writeKeys(path.join(folder, 'modes'), ours.keys('n1'));
   const tokens = path.join(folder, 'modes-tokens');
   await writeFile(tokens, lineFor('ci', token));
@@ -321,7 +321,7 @@ test('files that every user can write are refused, and a key that every user can
   await expect(open()).rejects.toMatchObject({ message: expect.stringContaining('ca.crt can be written') });
 });
 
-test('names in the certificate are allowed hosts on both ports', async () => {
+test('host names in the certificate of a node are accepted as its own, and other host names are not', async () => {
   const named = new TestAuthority(['127.0.0.1', 'quorate.internal', '*.nodes.internal']);
   const tls = await writeKeys(path.join(folder, 'named'), named.keys('n1'));
   const access = await Access.open({ id: 'n1', tls, accessTokens: null }, SILENT);

@@ -118,12 +118,12 @@ test('a peer needs the certificate of a node, and is identified by it', async ()
 });
 
 test.each([
-  ['none', {}, /^401 .*no certificate was sent$/],
-  ['that of a client', ours.keys('n2', 'client'), /^401 .*a client certificate was sent$/],
-  ['one of another CA', theirs.keys('n2'), /^401 .*is not signed by the trusted CA/],
-  ['one that has expired', ours.keys('n2', 'node', 41), /^401 .*has expired/],
+  ['no certificate', {}, /^401 .*no certificate was sent$/],
+  ['a client certificate', ours.keys('n2', 'client'), /^401 .*a client certificate was sent$/],
+  ['a certificate of another CA', theirs.keys('n2'), /^401 .*is not signed by the trusted CA/],
+  ['an expired certificate', ours.keys('n2', 'node', 41), /^401 .*has expired/],
   ['TLS 1.2', { ...ours.keys('n2'), maxVersion: 'TLSv1.2' }, /alert protocol version/],
-] as const)('a peer does not come in with %s', async (_what, shown, said) => {
+] as const)('the peer port refuses a connection with %s', async (_what, shown, said) => {
   const before = peers.length;
   expect(await dialPeer({ ...shown, ca })).toMatch(said);
   expect(peers.length).toBe(before);
@@ -135,7 +135,7 @@ test('a client can connect with any certificate of the CA, also over TLS 1.2', a
   expect(await asked('/v1/kv/a', ours.keys('app', 'client'))).toBe('200 served, and stays');
 });
 
-test('without credentials, only health and the empty dashboard are available, and no WebSocket', async () => {
+test('without credentials, only health checks and the dashboard files are served, and WebSockets are refused', async () => {
   for (const open of ['/livez', '/readyz?maxLagMs=5', '/startupz', '/leader', '/', '/dashboard/page.js']) {
     expect(await asked(open, {})).toBe('200 served');
   }
@@ -156,7 +156,7 @@ test('without credentials, only health and the empty dashboard are available, an
   expect(await asked('/v1/kv/a', ours.keys('app', 'client', 41))).toMatch(/^401 .*has expired/);
 });
 
-test('a page cannot read the HTTP status, so it gets the reason as a close code', async () => {
+test('a browser WebSocket without credentials gets the reason for its refusal as a close code', async () => {
   const said = await dialClient({ headers: { origin: 'https://a.test' } });
   expect(said).toMatch(/^3000 UNAUTHENTICATED: this node needs/);
 });
@@ -251,7 +251,7 @@ test('a certificate that expires within 30 days is logged', async () => {
   ]);
 });
 
-test('that is logged once a day, and as an error after it has expired', () => {
+test('an expiring certificate is logged once a day: as a warning before it expires, and as an error afterwards', () => {
   const told: string[] = [];
   const log = { ...SILENT, warn: () => void told.push('warn'), error: () => void told.push('error') };
   const ending = new EndingCertificates(log);

@@ -105,19 +105,19 @@ test('a node accepts all requests that it can serve', () => {
   expect(node.refused).toBe(0);
 });
 
-test.each([2, 10])('%i times the capacity is refused early enough to serve the rest in time', (times) => {
+test.each([2, 10])('at %i times its capacity, a node refuses early and serves the rest in time', (times) => {
   const node = new BusyNode();
   expect(node.run(times * SERVED_PER_MS, 5_000)).toBeGreaterThan(95);
   expect(node.queue.length / SERVED_PER_MS).toBeLessThan(PATIENCE_MS / 2);
 });
 
-test('the waiting time of prioritized requests does not affect the limit', () => {
+test('the waiting time of renewals does not affect the admission limit of an overloaded node', () => {
   const node = new BusyNode();
   node.renewsEveryMs = 50;
   expect(node.run(2 * SERVED_PER_MS, 5_000)).toBeGreaterThan(95);
 });
 
-test('local reads and reads with a timeout of zero do not affect the limit either', () => {
+test('fast local reads and reads with a timeout of zero do not hide an overload from admission control', () => {
   const table = new RequestTable();
   const admission = new Admission(table, Number.POSITIVE_INFINITY, CORE_LIMITS);
   for (const connection of [GREEDY, MODEST]) table.openConnection(connection);
@@ -169,7 +169,7 @@ test('very short timeouts of one client do not cause refusals for others', () =>
   expect(admission.refusalOfRead(from(GREEDY), 0)).toBeNull();
 });
 
-test('a node that can hold four reads refuses the fifth one, but only of the client that has all four', () => {
+test('at a limit of four open reads, the client that has all four is refused and another client is accepted', () => {
   const table = new RequestTable();
   const admission = new Admission(table, Number.POSITIVE_INFINITY, {
     openMin: 1,
@@ -202,7 +202,7 @@ test('requests that keep a session alive are accepted under any load', () => {
   expect(node.offer(RENEWAL)).toBe(true);
 });
 
-test('renewals of leases and sessions have as many places per connection as all other requests together', () => {
+test('renewals have a separate limit per connection, as high as the limit for all other requests', () => {
   const node = new BusyNode(4);
   for (let open = 0; open < 4; open += 1) expect(node.offer()).toBe(true);
   expect(node.offer()).toBe(false);
@@ -305,7 +305,7 @@ test('the size of a request is computed once, because a transaction is encoded f
   expect(looks).toBeLessThanOrEqual(1);
 });
 
-test('a caller with short timeouts does not lower the limit for the others', () => {
+test('a few requests with short timeouts do not lower the admission limit', () => {
   const node = new BusyNode();
   for (const window = 100; node.now < 20 * window; node.now += window) {
     node.table.now = node.now;

@@ -49,7 +49,7 @@ describe('a caller with many requests', () => {
     expect([bench.turn(), bench.turn(), bench.room.isWanted]).toEqual([['1/2'], ['1/3'], false]);
   });
 
-  it('shares each turn with all others, and new clients alternate with waiting ones', () => {
+  it('shares each turn with other clients, and new clients alternate with waiting ones', () => {
     const bench = new RoomBench();
     for (let connection = 1; connection <= 10; connection += 1) {
       for (let id = 1; id <= 3; id += 1) bench.ask(connection, id);
@@ -71,7 +71,7 @@ describe('a caller with many requests', () => {
     expect(had).toEqual(['1/2', '1/3']);
   });
 
-  it('with many connections leaves other callers their share', () => {
+  it('cannot use up the share of other callers by opening many connections', () => {
     const bench = new RoomBench();
     for (let id = 1; id <= 5; id += 1) {
       for (let connection = 2; connection <= 40; connection += 1) {
@@ -83,7 +83,7 @@ describe('a caller with many requests', () => {
     expect(had.flat().filter((answer) => answer.startsWith('1/'))).toHaveLength(5);
   });
 
-  it('and a full connection gets no more answers until it has caught up, except for cancelled requests', () => {
+  it('gets no answers while its connection is congested, and then gets those that it has not cancelled', () => {
     const bench = new RoomBench();
     for (let id = 1; id <= 4; id += 1) bench.ask(1, id);
     bench.room.isSlow(from(1), true);

@@ -54,7 +54,7 @@ describe('a leader that is asked to transfer its leadership', () => {
     expect(told).toEqual([{ ok: false, reason: 'n2 did not take over within 640 ms; the leader is n1' }]);
   });
 
-  test('returns the next leader also if the election takes longer than it waits, and not before', () => {
+  test('reports the new leader only after the election, even if the election outlasts the transfer timeout', () => {
     const bench = leader();
     const told = ask(bench, 'n2', 610);
     const vote = { type: 'vote', from: N2, to: N1, term: 2, last: { index: 1, term: 1 } } as const;

@@ -23,19 +23,19 @@ function expectAbout(rate: number, mibPerSecond: number): void {
 }
 
 describe.each([
-  ['others are helped', HELPING, [80, 12, 60]],
-  ['snapshots are made', MAKING, [2, 2.6, 17]],
+  ['the rate of background work for other nodes', HELPING, [80, 12, 60]],
+  ['the rate of snapshot creation', MAKING, [2, 2.6, 17]],
 ] as const)('%s', (_title, pace, [quiet, busy, busier]) => {
   test.each([
-    ['nobody writes', 0, quiet],
-    ['somebody does', 1, busy],
-    ['they write much', 25, busier],
-  ])('when %s', (_when, writtenMibPerSecond, mibPerSecond) => {
+    ['no client writes', 0, quiet],
+    ['clients write 1 MiB/s', 1, busy],
+    ['clients write 25 MiB/s', 25, busier],
+  ])('is within 10 percent of its target when %s', (_when, writtenMibPerSecond, mibPerSecond) => {
     expectAbout(handedOut(pace, writtenMibPerSecond), mibPerSecond);
   });
 });
 
-test('a snapshot does not begin faster than it continues', () => {
+test('snapshot creation keeps to its rate limit in the first second, without an initial burst', () => {
   expectAbout(handedOut(MAKING, 10, 1), 8);
 });
 

@@ -164,7 +164,7 @@ test('without wipes, all nodes are in one cluster after the faults are over', ()
   );
 });
 
-test('with copied directories and two clusters of the same name, the same directories never get two ids', () => {
+test('one set of data directories never gets two cluster ids, despite copies and a cluster of the same name', () => {
   let founded = 0;
   assert(
     property(picks, (choices) => {

@@ -34,7 +34,7 @@ describe('the bootstrap of a node', () => {
 
   const start: BootstrapInput = { type: 'start', stored: null };
 
-  test('stores its new record first, and sends it and votes only when it is durable', () => {
+  test('stores a new genesis record, and sends it and starts voting only when it is durable', () => {
     expect(feed('a', start, up('b'), up('c'), { type: 'stored' })).toEqual([
       [],
       [],
@@ -56,11 +56,11 @@ describe('the bootstrap of a node', () => {
     expect(feed('a', start, up('b'), member).flat()).toEqual([]);
   });
 
-  test('creates no record unless the node has the smallest id', () => {
+  test('creates no genesis record unless the node has the smallest id', () => {
     expect(feed('b', start, up('a'), up('c')).flat()).toEqual([]);
   });
 
-  test('starts with an existing record, and sends it to the nodes that it names and that have none', () => {
+  test('sends a stored genesis record only to peers that are named in it and have no cluster yet', () => {
     const wiped: BootstrapInput = { type: 'linkUp', hello: { ...fresh('c'), incarnation: 'new' } };
     const member: BootstrapInput = { type: 'linkUp', hello: { ...fresh('a'), clusterId: 'drawn' } };
     expect(feed('b', { type: 'start', stored: genesis }, up('a'), wiped, member)).toEqual([
@@ -80,8 +80,8 @@ describe('the bootstrap of a node', () => {
   });
 
   test.each<[string, Genesis, string]>([
-    ['another directory of its own', named('b', 'new'), 'INCARNATION_FENCED'],
-    ['another directory of the sender', named('a', 'new'), 'INCARNATION_FENCED'],
+    ['another incarnation of this node', named('b', 'new'), 'INCARNATION_FENCED'],
+    ['another incarnation of the sender', named('a', 'new'), 'INCARNATION_FENCED'],
     ['another cluster name', { ...genesis, clusterName: 'other' }, 'WRONG_CLUSTER'],
     ['fewer voters', { ...genesis, voters: genesis.voters.slice(0, 2) }, 'WRONG_CLUSTER'],
     [
@@ -89,13 +89,13 @@ describe('the bootstrap of a node', () => {
       { ...genesis, voters: [...genesis.voters.slice(0, 2), { id: 'd', incarnation: 'of d' }] },
       'WRONG_CLUSTER',
     ],
-  ])('refuses a record with %s', (_, record, code) => {
+  ])('refuses a genesis record with %s', (_, record, code) => {
     expect(feed('b', start, up('a'), { type: 'genesis', from: 'a', genesis: record })[2]).toEqual([
       expect.objectContaining({ type: 'reject', from: 'a', code }),
     ]);
   });
 
-  test('keeps its record: the same one again has no effect, and another one is refused', () => {
+  test('ignores a repeat of the genesis record that it has accepted, and refuses a different one', () => {
     const other = { ...genesis, clusterId: 'other' };
     const [, , taken, again, refused] = feed(
       'b',

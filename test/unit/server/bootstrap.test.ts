@@ -46,7 +46,7 @@ function runUntilStoring(world: World, place: string): void {
   expect(isStoring(world, place)).toBe(true);
 }
 
-test('three new nodes form one cluster, and each has the durable record with all incarnations', () => {
+test('three new nodes form one cluster, and its durable genesis record lists all their incarnations', () => {
   const world = founded();
   const [first] = clusterIds(world);
   expect(clusterIds(world)).toEqual([first, first, first]);
@@ -97,7 +97,7 @@ test.each([
   { wiped: ['c'], left: ['a', 'b'] },
   { wiped: ['a', 'b'], left: ['c'] },
   { wiped: ['b', 'c'], left: ['a'] },
-])('after $wiped of a cluster were wiped, they are fenced and form no new cluster', ({ wiped, left }) => {
+])('wiped nodes $wiped are refused by their cluster and form no new cluster', ({ wiped, left }) => {
   for (const restartOthers of [false, true]) {
     const world = founded();
     const [before] = clusterIds(world);
@@ -121,7 +121,7 @@ test('after all nodes are wiped, a new cluster is formed', () => {
   expect(clusterIds(world)).toEqual([after, after, after]);
 });
 
-test('if the first node crashes before its record is durable, no other node has it, and it creates another one', () => {
+test('if the first node crashes before the genesis record is durable, one cluster forms after its restart', () => {
   const world = new World(VOTERS, PLACES);
   runUntilStoring(world, 'a');
   take(world, 'crash', 'a');
@@ -131,7 +131,7 @@ test('if the first node crashes before its record is durable, no other node has 
   expect(clusterIds(world)).toEqual([first, first, first]);
 });
 
-test('if the first node crashes after its record is durable, it sends it after its restart', () => {
+test('if the first node crashes after the genesis record is durable, all nodes get that record after its restart', () => {
   const world = new World(VOTERS, PLACES);
   runUntilStoring(world, 'a');
   take(world, 'crashWhileStoring', 'a');
@@ -141,7 +141,7 @@ test('if the first node crashes after its record is durable, it sends it after i
   expect(clusterIds(world)).toEqual([drawn, drawn, drawn]);
 });
 
-test('if the first node is wiped after another member has stored the record, it is fenced and the others continue', () => {
+test('if the first node is wiped after a peer stored the genesis record, the others refuse it and keep the cluster', () => {
   const world = new World(VOTERS, PLACES);
   runUntilStoring(world, 'a');
   take(world, 'stored', 'a');
@@ -154,7 +154,7 @@ test('if the first node is wiped after another member has stored the record, it 
   expect(world.refusals).toContain('INCARNATION_FENCED');
 });
 
-test('a member that missed the record gets it from any other member if the record names its incarnation', () => {
+test('a member that missed the genesis record gets it from another member while the first node is down', () => {
   const world = new World(VOTERS, PLACES);
   runUntilStoring(world, 'a');
   take(world, 'stored', 'a');
@@ -171,7 +171,7 @@ test('a member that missed the record gets it from any other member if the recor
   expect(world.place('c').disk.genesis?.clusterId).toBe(drawn);
 });
 
-test('a directory that was copied before the cluster was formed does not lead to a second record', () => {
+test('a data directory that was copied before the cluster was formed does not lead to a second cluster id', () => {
   const world = new World(VOTERS, PLACES);
   world.clone('b', 'b-copy');
   world.settle();

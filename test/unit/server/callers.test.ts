@@ -15,29 +15,29 @@ function callerOf(remoteAddress: string, forwardedFor?: string, proxies = PROXIE
 }
 
 test.each([
-  ['the header of a listed proxy names the client', '10.0.0.1', '203.0.113.7', 'address:203.0.113.7'],
-  ['also where the proxy is reached over IPv6', '::ffff:10.0.0.1', '203.0.113.7', 'address:203.0.113.7'],
+  ['X-Forwarded-For of a trusted proxy names the client', '10.0.0.1', '203.0.113.7', 'address:203.0.113.7'],
+  ['a proxy is trusted at its IPv4-mapped address', '::ffff:10.0.0.1', '203.0.113.7', 'address:203.0.113.7'],
   [
-    'the client may have written what stands before',
+    'addresses before the last untrusted one in X-Forwarded-For are ignored',
     '10.0.0.1',
     '1.1.1.1, 203.0.113.7',
     'address:203.0.113.7',
   ],
-  ['a second listed proxy is none', '10.0.0.1', '203.0.113.7, 192.168.3.4', 'address:203.0.113.7'],
-  ['a client in a listed network is one', '192.168.0.1', '192.168.0.9', 'address:192.168.0.9'],
-  ['IPv6', 'fd00::1', '2001:db8::7', 'address:2001:db8:0:0::/64'],
-  ['a port', '10.0.0.1', '203.0.113.7:51234', 'address:203.0.113.7'],
-  ['IPv6 with a port', '10.0.0.1', '[2001:db8:1::7]:51234', 'address:2001:db8:1:0::/64'],
-  ['IPv6 in brackets', '10.0.0.1', '[2001:db8:1::7]', 'address:2001:db8:1:0::/64'],
-  ['a second listed proxy with a port', '10.0.0.1', '203.0.113.7, 192.168.3.4:80', 'address:203.0.113.7'],
-  ['no address', '10.0.0.1', 'unknown', 'address:10.0.0.1'],
-  ['no header', '10.0.0.1', undefined, 'address:10.0.0.1'],
-  ['the header of anybody else counts for nothing', '203.0.113.7', '10.0.0.9', 'address:203.0.113.7'],
+  ['a second trusted proxy is skipped', '10.0.0.1', '203.0.113.7, 192.168.3.4', 'address:203.0.113.7'],
+  ['a client in a trusted network keeps its address', '192.168.0.1', '192.168.0.9', 'address:192.168.0.9'],
+  ['an IPv6 client is identified by its /64', 'fd00::1', '2001:db8::7', 'address:2001:db8:0:0::/64'],
+  ['the port of a forwarded address is ignored', '10.0.0.1', '203.0.113.7:51234', 'address:203.0.113.7'],
+  ['an IPv6 port is ignored', '10.0.0.1', '[2001:db8:1::7]:51234', 'address:2001:db8:1:0::/64'],
+  ['an IPv6 address may be in brackets', '10.0.0.1', '[2001:db8:1::7]', 'address:2001:db8:1:0::/64'],
+  ['a second proxy with a port is skipped', '10.0.0.1', '203.0.113.7, 192.168.3.4:80', 'address:203.0.113.7'],
+  ['if the header has no address, the proxy is the caller', '10.0.0.1', 'unknown', 'address:10.0.0.1'],
+  ['without the header, the proxy is the caller', '10.0.0.1', undefined, 'address:10.0.0.1'],
+  ['the header of an untrusted sender is ignored', '203.0.113.7', '10.0.0.9', 'address:203.0.113.7'],
 ])('%s', (_, from, header, caller) => {
   expect(callerOf(from, header)).toBe(caller);
 });
 
-test('without a list of trusted proxies the header is ignored', () => {
+test('without a list of trusted proxies, X-Forwarded-For is ignored', () => {
   expect(callerOf('10.0.0.1', '203.0.113.7', [])).toBe('address:10.0.0.1');
 });
 

@@ -24,7 +24,7 @@ class MemoryBench {
   }
 }
 
-test('reads wait while the clients of their caller hold too much memory, and continue when some is released', () => {
+test('reads of a caller wait while its connections hold too much memory, and continue when some is released', () => {
   const bench = new MemoryBench();
   const greedy = bench.client('greedy', 30);
   expect([bench.memory.hasRoomFor('token:greedy'), bench.memory.hasRoomFor('token:modest')]).toEqual([
@@ -36,7 +36,7 @@ test('reads wait while the clients of their caller hold too much memory, and con
   expect([bench.wakes, bench.memory.hasRoomFor('token:greedy')]).toEqual([1, true]);
 });
 
-test('answers of the current turn count before they are sent', () => {
+test('answers count towards the memory limit before they are sent', () => {
   const bench = new MemoryBench();
   bench.memory.willSend(60);
   expect(bench.memory.hasRoomFor('token:modest')).toBe(false);
@@ -44,7 +44,7 @@ test('answers of the current turn count before they are sent', () => {
   expect([bench.wakes, bench.memory.hasRoomFor('token:modest')]).toEqual([1, true]);
 });
 
-test('while a read waits, clients that accept no data are disconnected, and no others', () => {
+test('while a read waits for memory, a stalled client is disconnected and a slow client is not', () => {
   const bench = new MemoryBench();
   bench.client('stalled', 30);
   const slow = bench.client('slow', 30);
@@ -58,7 +58,7 @@ test('while a read waits, clients that accept no data are disconnected, and no o
   expect(bench.disconnected).toEqual(['stalled']);
 });
 
-test('requests that never end do not delay reads, and the oldest ones are disconnected at half of the limit', () => {
+test('unfinished uploads do not delay reads, and the oldest is disconnected when they use half of the memory limit', () => {
   const bench = new MemoryBench();
   const [first, second] = ['first', 'second'].map((name) => {
     bench.clock.advance(1_000);

@@ -128,7 +128,7 @@ test('small unread answers use little memory, whatever other clients get in the 
   expect(bytes).toBeLessThan(100_000);
 });
 
-test('refused writes with the current record in their answer do not exceed the frame size of clients', () => {
+test('conflict answers that contain large records are split over frames that fit the frame limit of clients', () => {
   const port = portAlone();
   const socket = new FullSocket();
   port.accept(socket, 'token:ci');
@@ -183,7 +183,7 @@ test('of many clients that do not read, those that stopped reading first are dis
   expect(open.lastIndexOf(false)).toBeLessThan(open.indexOf(true));
 });
 
-test('clients that connect before the node serves are told to return at different times', () => {
+test('clients that connect before the node is ready get staggered retry-after times', () => {
   const port = portAlone();
   const toldMs = (now: number): unknown => {
     const socket = new FullSocket();
@@ -248,7 +248,7 @@ test('messages to ten thousand clients are sent in parts, without delaying answe
   expect([framesOf(sockets), crowds.turns.size]).toEqual([250, 0]);
 });
 
-test('after a port has disconnected its clients during such a broadcast, it serves new ones', () => {
+test('a port that closed all connections in the middle of a broadcast still serves new clients', () => {
   const crowds = new Crowds();
   const before = crowds.told(250);
   crowds.port.flush();

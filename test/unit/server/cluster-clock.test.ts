@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ClusterClock } from '../../../src/server/leader/cluster-clock.ts';
 
-test('cluster time continues from the highest stamp in the log with the clock of the leader, and never goes back', () => {
+test('a new leader continues cluster time from the highest timestamp in its log, and never turns it back', () => {
   const clock = new ClusterClock(5_000, 3);
   clock.appended(4, 5_120);
   clock.leadershipBegan(77);
@@ -12,7 +12,7 @@ test('cluster time continues from the highest stamp in the log with the clock of
   expect(() => clock.stamp(91)).toThrow('only a leader');
 });
 
-test('a truncated stamp no longer counts, because the leader that created it was isolated', () => {
+test('the timestamp of a truncated entry no longer counts towards cluster time', () => {
   const clock = new ClusterClock(0, 0);
   clock.appended(1, 100);
   clock.applied(1, 100);
@@ -26,7 +26,7 @@ test('a truncated stamp no longer counts, because the leader that created it was
   expect(clock.stamp(2_000)).toBe(300);
 });
 
-test('the stamp of the stored log is used until it is applied, truncated completely or followed by a later one', () => {
+test('after a restart, the highest timestamp of the stored log counts until its entries are applied or truncated', () => {
   const applied = new ClusterClock(5_000, 3);
   applied.applied(2, 400);
   expect(applied.highest).toBe(5_000);

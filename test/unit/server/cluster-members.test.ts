@@ -59,7 +59,7 @@ class Node {
   }
 }
 
-test('a new node that reads an old log keeps the current members', () => {
+test('a new node stays connected to the current members while it replays older memberships from the log', () => {
   const today = { index: 50, membership: membershipOf('n1 n2 n3', 'n4') };
   const n4 = new Node('n4', 'n1', 'n2 n4', today);
   n4.becomes({ voters: [idOf('n1')], outgoing: [], learners: [] }, 0);
@@ -69,7 +69,7 @@ test('a new node that reads an old log keeps the current members', () => {
   expect(n4.linkedWith).toEqual(['n1', 'n2', 'n4']);
 });
 
-test('a first node that was down learns the other members', async () => {
+test('a founding node that missed membership changes stores the current members and connects to them', async () => {
   const n3 = new Node('n3', 'n1 n2 n3', 'n1 n2 n3');
   n3.becomes({ voters: namesIn('n1 n2 n3').map(idOf), outgoing: [], learners: [] }, 0);
   const told = { index: 40, membership: membershipOf('n1 n3 n4') };
@@ -88,7 +88,7 @@ test('a leader that returns with a long uncommitted tail learns the current memb
   expect(n1.linkedWith).toEqual(['n1', 'n4', 'n5']);
 });
 
-test('a moved member is contacted at its own announced address, and the leader stores that address when it is reachable', () => {
+test('a member that announces a new address is dialled there, and the leader stores the address once it connects', () => {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   n1.becomes(membershipOf('n1 n2 n3'), 10);
   const address = '10.0.0.9:7401';
@@ -105,7 +105,7 @@ test('a moved member is contacted at its own announced address, and the leader s
   expect(n1.members.moved(() => address)).toEqual([]);
 });
 
-test('two members that reach a third one at different addresses do not alternately replace them in the log', () => {
+test('if two members reach a third at different addresses, its address in the log changes only once', () => {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   const n2 = new Node('n2', 'n1 n2 n3', 'n1 n2 n3');
   const moves: string[] = [];
@@ -134,9 +134,9 @@ test('two members that reach a third one at different addresses do not alternate
 });
 
 test.each([
-  ['was reached there', 7, ['10.0.0.9:7401']],
-  ['was new when it asked, and may not have been reached', null, []],
-])('the leader writes the new address of a member into the log if it %s', (_why, memberSince, written) => {
+  ['logs the new address of a member that was reached there', 7, ['10.0.0.9:7401']],
+  ['does not log an unconfirmed address from a node that was not yet a member', null, []],
+])('the leader %s', (_why, memberSince, written) => {
   const n1 = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   const membership = membershipOf('n1 n2 n3');
   n1.becomes(membership, 10);
@@ -163,7 +163,7 @@ test('a member stays connected until the change that removes it is committed', (
   expect(n1.linkedWith).toEqual(['n1', 'n2']);
 });
 
-test('a membership that is undone after a restart is forgotten', async () => {
+test('an uncommitted membership that is overwritten after a restart is forgotten', async () => {
   const before = new Node('n1', 'n1 n2 n3', 'n1 n2 n3');
   before.becomes(membershipOf('n1 n2 n3'), 10);
   before.becomes(membershipOf('n1 n2 n3', 'n4'), 60, false);
@@ -196,26 +196,26 @@ function answerOf(question: Partial<PlaceWanted>): PeerMessage {
 }
 
 test.each([
-  ['is a member', { nodeId: 'n4', incarnation: incarnationOf('n4') }, { type: 'admitted', index: 40 }],
-  ['has left by a committed change', {}, { code: 'EPOCH_FENCED' }],
+  ['is a member passes', { nodeId: 'n4', incarnation: incarnationOf('n4') }, { type: 'admitted', index: 40 }],
+  ['was removed fails with EPOCH_FENCED', {}, { code: 'EPOCH_FENCED' }],
   [
-    'became a member after the newest change that is known here',
+    'joined after the newest known membership change fails with UNAVAILABLE',
     { memberSince: 45 },
     { code: 'UNAVAILABLE' },
   ],
   [
-    'is new',
+    'is new gets a hint to run quorate member add',
     { nodeId: 'n9', memberSince: null },
     { message: expect.stringContaining('quorate member add n9') },
   ],
-  ['has lost its data', { nodeId: 'n2', memberSince: null }, { code: 'UNAVAILABLE' }],
+  ['has lost its data fails with UNAVAILABLE', { nodeId: 'n2', memberSince: null }, { code: 'UNAVAILABLE' }],
   [
-    'is let in, and that is not committed',
+    'was added by an uncommitted change is refused',
     { nodeId: 'n5', incarnation: incarnationOf('n5') },
     { type: 'refuse' },
   ],
-  ['belongs to another cluster', { clusterId: 'd'.repeat(32) }, { code: 'WRONG_CLUSTER' }],
-] as const)('a node that %s hears so', (_who, question, answer) => {
+  ['belongs to another cluster is refused', { clusterId: 'd'.repeat(32) }, { code: 'WRONG_CLUSTER' }],
+] as const)('a request for admission from a node that %s', (_who, question, answer) => {
   expect(answerOf(question)).toMatchObject(answer);
 });
 
@@ -233,7 +233,7 @@ test.each([
   ['node.1:7401', 'INVALID_ARGUMENT'],
   [`${'x'.repeat(255)}:7401`, 'INVALID_ARGUMENT'],
 ])(
-  'a node that asks from address %j gets %s, because all nodes would store that address permanently',
+  'a request for admission with the address %j is refused with %s, so that no node stores the address',
   (address, code) => {
     expect(answerOf({ memberSince: null, address })).toMatchObject({ type: 'refuse', code });
   },

@@ -45,7 +45,7 @@ async function statusOf(path: string): Promise<number> {
   return (await fetch(`${base}${path}`)).status;
 }
 
-test('a browser gets the dashboard with a policy that allows only its own code, and curl gets the list', async () => {
+test('a browser gets the dashboard with a strict content security policy, and curl gets the list of routes', async () => {
   const page = await fetch(base, { headers: { accept: 'text/html,*/*;q=0.8' } });
   expect(page.headers.get('content-type')).toBe('text/html; charset=utf-8');
   const policy = page.headers.get('content-security-policy') ?? '';
@@ -64,7 +64,7 @@ test('only files of the dashboard are served, whatever path is requested', async
   expect(await statusOf('/dashboard/%2e%2e/server/node.ts')).toBe(404);
 });
 
-test('events since a given moment are returned to pages that the listener has authenticated', async () => {
+test('/v1/events returns the events since a given time, with a CORS header for the requesting page', async () => {
   const origin = 'http://10.0.0.1:7400';
   const response = await fetch(`${base}/v1/events?sinceMs=41`, { headers: { origin } });
   expect(response.headers.get('access-control-allow-origin')).toBe(origin);

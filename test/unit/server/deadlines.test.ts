@@ -123,7 +123,7 @@ describe('a lease on a leader', () => {
     expect(node.has('k')).toBe(false);
   });
 
-  it('does not end while a renewal that arrived in time is waiting for others', () => {
+  it('does not expire while a renewal that arrived in time waits to be batched with other renewals', () => {
     for (let phase = 0; phase < 50; phase += 5) {
       const node = new Node();
       node.pass(phase);
@@ -138,7 +138,7 @@ describe('a lease on a leader', () => {
     }
   });
 
-  it('does not end before a paused leader has read the messages from that time', () => {
+  it('does not expire before a paused leader has read the renewals that arrived during the pause', () => {
     const node = new Node();
     node.grant(500);
     node.pass(200);
@@ -155,7 +155,7 @@ describe('a lease on a leader', () => {
     expect(node.took('leaseExpire')).toBe(1);
   });
 
-  it('does not end either if the end of another lease was in progress when the leader was paused', () => {
+  it('can still be renewed if the leader was paused while another lease was expiring', () => {
     const node = new Node();
     node.grant(500);
     node.grant(600, 2n);
@@ -183,7 +183,7 @@ describe('a lease on a leader', () => {
     expect(node.has('k')).toBe(false);
   });
 
-  it('causes a few stamps per second in the log, and none when no lease is left', () => {
+  it('makes the leader log the cluster time a few times per second, until no lease is left', () => {
     const node = new Node();
     node.grant(2_000);
     node.took('leaseRenew');

@@ -30,46 +30,46 @@ function follower(id: string, but: Partial<PeerStatus> = {}): PeerStatus {
   return { id: asMemberId(id), ...healthy, contactAt: NOW - 50, ...but };
 }
 
-describe('a leader refuses a drill', () => {
+describe('a fault drill', () => {
   const others = [follower('n2'), follower('n3')];
   const behind = [follower('n2', { match: 10 }), follower('n3')];
   test.each<[string, Partial<Status>, readonly PeerStatus[], RegExp | null]>([
-    ['never, when all is well', {}, others, null],
-    ['as a follower', { role: 'follower', leader: 'n2' }, [], /^n1 is not the leader; n2 is$/],
-    ['without a leader', { role: 'candidate', leader: null }, [], /there is none$/],
+    ['is allowed in a healthy cluster', {}, others, null],
+    ['is refused by a follower', { role: 'follower', leader: 'n2' }, [], /^n1 is not the leader; n2 is$/],
+    ['is refused without a leader', { role: 'candidate', leader: null }, [], /there is none$/],
     [
-      'of two nodes',
+      'is refused in a cluster of two nodes',
       { members: LEADER.members.slice(1) },
       [follower('n2')],
       /a cluster of 2 does not survive/,
     ],
     [
-      'of two voters and a learner',
+      'is refused in a cluster of two voters and a learner',
       { members: [...LEADER.members.slice(0, 2), { id: 'n3', role: 'learner', linked: true }] },
       others,
       /a cluster of 2 does not survive/,
     ],
     [
-      'while a link is down',
+      'is refused while a link is down',
       { members: [...LEADER.members.slice(0, 2), { id: 'n3', role: 'voter', linked: false }] },
       others,
       /n3/,
     ],
     [
-      'while a node says nothing',
+      'is refused while a follower is silent',
       {},
       [follower('n2', { contactAt: NOW - 301 }), follower('n3')],
       /not connected to n2$/,
     ],
-    ['while a node is behind', {}, behind, /not all nodes are caught up: n2$/],
+    ['is refused while a node is behind', {}, behind, /not all nodes are caught up: n2$/],
     [
-      'while a node fetches a snapshot',
+      'is refused while a node fetches a snapshot',
       {},
       [follower('n2'), follower('n3', { state: 'snapshot' })],
       /up: n3$/,
     ],
-    ['while a disk is full', { shortOfSpace: ['n3'] }, others, /disk space: n3$/],
-    ['while two processes are one node', { contested: ['n2'] }, others, /processes run as n2$/],
+    ['is refused while a disk is full', { shortOfSpace: ['n3'] }, others, /disk space: n3$/],
+    ['is refused if two processes share an id', { contested: ['n2'] }, others, /processes run as n2$/],
   ])('%s', (_when, but, followers, words) => {
     const why = drillRefusal({ ...LEADER, ...but }, followers, NOW, SILENT_MS);
     if (words === null) expect(why).toBeNull();
@@ -176,7 +176,7 @@ test('a node in the middle of a drill refuses another one, whatever its role is'
   await drills.check(ORDER);
 });
 
-test('drills are refused unless they are allowed', async () => {
+test('drills are refused unless the node was started with --drills', async () => {
   const leader = new Leader();
   await expect(leader.drills(false).begin(ORDER)).rejects.toMatchObject({
     ...REFUSED,
@@ -185,7 +185,7 @@ test('drills are refused unless they are allowed', async () => {
   expect(leader.records).toEqual([]);
 });
 
-test('the oldest records are deleted', async () => {
+test('the oldest drill records are deleted when their number exceeds the limit', async () => {
   const leader = new Leader();
   const drills = leader.drills();
   for (let count = 0; count < DRILLS_KEPT + 2; count += 1) {

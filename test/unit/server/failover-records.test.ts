@@ -64,7 +64,7 @@ class NewLeader {
   }
 }
 
-test('a new leader records the failover once, beginning with the last message of the old leader', async () => {
+test('a new leader records the failover once, with times measured from the last message of the old leader', async () => {
   const leader = new NewLeader();
   await leader.elected(LOSS);
   const times = '"noticedMs":600,"electedMs":700,"servedMs":720';
@@ -74,13 +74,13 @@ test('a new leader records the failover once, beginning with the last message of
   expect(leader.writes).toBe(1);
 });
 
-test('for a reelected leader, the failover begins when it detected the loss of its majority', async () => {
+test('for a reelected leader, failover times are measured from when it detected the loss of its majority', async () => {
   const leader = new NewLeader();
   await leader.elected({ ...LOSS, to: 'n1' }, 10);
   expect(leader.records[0]).toContain('"noticedMs":0,"electedMs":100,"servedMs":120');
 });
 
-test('nothing is written while the disks are short of space, and a failed write is not repeated', async () => {
+test('no failover is recorded while disks are short of space, and a failed write of the record is not retried', async () => {
   const leader = new NewLeader();
   leader.refusesGrowth = true;
   await leader.elected(LOSS);
@@ -91,7 +91,7 @@ test('nothing is written while the disks are short of space, and a failed write 
   expect(leader.warnings).toHaveLength(1);
 });
 
-test('the oldest records are deleted', async () => {
+test('the oldest failover records are deleted when their number exceeds the limit', async () => {
   const leader = new NewLeader();
   for (let count = 0; count < FAILOVERS_KEPT + 2; count += 1) {
     const lostAt = count * 1_000;

@@ -53,35 +53,35 @@ function nameOf({ owner, number }: Item): string {
   return `${owner}${number}`;
 }
 
-describe('with enough room', () => {
-  it('all items are taken at once in their order', () => {
+describe('a fair queue with a byte budget that covers all items', () => {
+  it('returns all items at once, in the order of arrival', () => {
     const bench = new QueueBench().push('a', 2, 10).push('b', 1, 10).push('a', 1, 10);
     expect([bench.take(40), bench.queue.length, bench.take(40)]).toEqual(['a1 a2 b1 a1', 0, '']);
   });
 });
 
-describe('without enough room', () => {
-  it('turns that end for lack of room are not saved up', () => {
+describe('a fair queue with a byte budget that is too small for all items', () => {
+  it('does not let owners accumulate unused shares, so a new owner is served soon', () => {
     const bench = new QueueBench().push('a', 400, 10 * KIB).push('b', 400, 10 * KIB);
     for (let take = 0; take < 50; take += 1) bench.take(1);
     expect(bench.push('c', 1, 100).take(600 * KIB)).toContain('c1');
   });
 
-  it('owners take turns of the same number of bytes, so small requests do not wait for large ones', () => {
+  it('gives each owner the same number of bytes per round, so small requests do not wait for large ones', () => {
     const bench = new QueueBench().push('a', 3, 1024 * KIB).push('b', 2, 1024 * KIB);
     expect(bench.take(1)).toBe('a1');
     bench.push('c', 3, KIB);
     expect([bench.take(4 * KIB), bench.take(4 * KIB)]).toEqual(['b1', 'c1 c2 c3 a2']);
   });
 
-  it('a caller with a hundred connections has as many turns as one with a single connection', () => {
+  it('serves a caller with a hundred connections as often as a caller with one', () => {
     const bench = new QueueBench();
     for (let connection = 1; connection <= 100; connection += 1) bench.push(`a:${connection}`, 2, 60 * KIB);
     bench.push('b', 5, 60 * KIB);
     expect(bench.take(600 * KIB)).toBe('a:11 b1 a:21 b2 a:31 b3 a:41 b4 a:51 b5');
   });
 
-  it('a caller with weight 3 has three turns in a row, also if a turn ends without room', () => {
+  it('serves a caller with weight 3 three times in a row, even if the budget runs out in between', () => {
     const taken = 'fleet:11 fleet:21 fleet:12 a1 fleet:22 fleet:13 fleet:23 a2';
     const fill = (): QueueBench =>
       new QueueBench()
@@ -93,7 +93,7 @@ describe('without enough room', () => {
     expect(Array.from({ length: 8 }, () => bench.take(1)).join(' ')).toBe(taken);
   });
 
-  it('connections of one caller take turns too', () => {
+  it('alternates between the connections of one caller', () => {
     const bench = new QueueBench()
       .push('a:1', 3, 60 * KIB)
       .push('a:2', 1, 60 * KIB)
@@ -101,19 +101,19 @@ describe('without enough room', () => {
     expect(bench.take(240 * KIB)).toBe('a:11 a:21 a:31 a:12 a:13');
   });
 
-  it('no item is taken without room, and at least one if there is some, however large it is', () => {
+  it('returns no item for a budget of zero, and at least one item of any size for a positive budget', () => {
     const bench = new QueueBench().push('a', 2, 1024 * KIB);
     expect([bench.take(0), bench.take(-5), bench.take(1), bench.queue.length]).toEqual(['', '', 'a1', 1]);
   });
 
-  it('prioritized items do not wait and need no room', () => {
+  it('returns prioritized items at once, without charging them to the budget', () => {
     const bench = new QueueBench().push('a', 2, 1024 * KIB).push('b', 2, AHEAD);
     expect([bench.take(0), bench.queue.length]).toEqual(['b1 b2', 2]);
     bench.push('b', 1, AHEAD);
     expect([bench.take(1), bench.queue.length]).toEqual(['b1 a1', 1]);
   });
 
-  it('items of one owner keep their order', () => {
+  it('keeps the items of one owner in order', () => {
     const bench = new QueueBench().push('a', 1, KIB).push('a', 1, AHEAD).push('b', 1, KIB);
     expect([bench.take(0), bench.take(1), bench.take(0)]).toEqual(['', 'a1', 'a1']);
     expect(
@@ -124,7 +124,7 @@ describe('without enough room', () => {
     ).toBe('a1 a2 a1');
   });
 
-  it('items of a batch are taken together, and their owner then waits longer for its next turn', () => {
+  it('returns the items of a batch together, and then makes their owner wait longer', () => {
     const bench = new QueueBench()
       .push('a', 3, 60 * KIB, 1)
       .push('a', 1, 60 * KIB, 2)
@@ -133,7 +133,7 @@ describe('without enough room', () => {
     expect(bench.take(1024 * KIB)).toBe('b2 b3 a1 b4');
   });
 
-  it('cancelled items use no room, and are released even if nothing is taken', () => {
+  it('does not charge for cancelled items, and drops them even if it returns nothing', () => {
     const bench = new QueueBench();
     for (let round = 0; round < 10; round += 1) {
       bench.push('a', 50, KIB);
@@ -145,7 +145,7 @@ describe('without enough room', () => {
     expect([bench.take(1), bench.queue.length]).toEqual(['a1', 0]);
   });
 
-  it('all items except cancelled ones can be taken at once', () => {
+  it('returns all items except cancelled ones from takeAll', () => {
     const bench = new QueueBench().push('a', 2, KIB).push('b', 1, KIB);
     bench.take(1);
     bench.push('c', 1, KIB);
@@ -156,7 +156,7 @@ describe('without enough room', () => {
   });
 });
 
-describe('with thousands of waiting items', () => {
+describe('a fair queue with thousands of waiting items', () => {
   const OWNERS = 5_000;
 
   function crowd(): QueueBench {
@@ -166,14 +166,14 @@ describe('with thousands of waiting items', () => {
     return bench;
   }
 
-  it('a take checks only new items and those that it takes', () => {
+  it('examines only a small part of the items in each call of take', () => {
     const bench = crowd();
     bench.asked = 0;
     for (let take = 0; take < 100; take += 1) bench.push('a', 1, AHEAD).take(1);
     expect(bench.asked / 100).toBeLessThan(OWNERS / 10);
   });
 
-  it('a prioritized item behind a cancelled one is soon taken, although there is no room', () => {
+  it('soon returns a prioritized item that waited behind a cancelled one, even with a budget of zero', () => {
     const bench = crowd().push('a', 1, KIB).push('a', 1, AHEAD);
     bench.take(0);
     for (const item of bench.items) if (item.owner === 'a' && item.bytes === KIB) item.isOver = true;

@@ -43,7 +43,7 @@ class ForwardingBench {
   }
 }
 
-it('the number of unanswered writes on a link is limited, and renewals do not wait for it', () => {
+it('a follower limits its unanswered forwarded writes, but forwards renewals regardless of the limit', () => {
   const bench = new ForwardingBench();
   const large = encodeOperation(put('k', 'v'.repeat(MIB)));
   for (let id = 1; id <= 6; id += 1) bench.write(id, large);
@@ -63,7 +63,7 @@ it('unanswered writes to the last leader do not delay writes to the next one', (
   expect(bench.forwarding.unanswered).toBe(1);
 });
 
-it('the number of unanswered writes is not counted again for each write', () => {
+it('forwarding a write does not iterate over all unanswered writes', () => {
   const bench = new ForwardingBench();
   const looks = vi.spyOn(SequenceMap.prototype, 'entries');
   for (let id = 1; id <= 10; id += 1) {
@@ -75,7 +75,7 @@ it('the number of unanswered writes is not counted again for each write', () => 
   expect(count).toBe(0);
 });
 
-it('answers to a previous core are ignored, although the links are the same', () => {
+it('after the Raft core restarts, answers to writes that the previous core forwarded are ignored', () => {
   const [before, now] = [new LeaderView(N1, 41), new LeaderView(N1, 42)];
   const bench = new ForwardingBench(now.firstBatch);
   const request = bench.write(1, encodeOperation(put('k', 'v')));
@@ -84,7 +84,7 @@ it('answers to a previous core are ignored, although the links are the same', ()
   expect(bench.forwarding.answered(N2, now.firstBatch)).toEqual([request]);
 });
 
-it('a node without a core refuses forwarded writes at once, so that other nodes do not wait', () => {
+it('a node whose Raft core is not running refuses forwarded writes at once with NO_QUORUM', () => {
   const heard: PeerMessage[] = [];
   const operation = encodeOperation(put('k', 'v'));
   const request = { session: 0n, sequence: 0, caller: 'token:ci' as const, isConfined: false, operation };

@@ -157,7 +157,7 @@ test('of ten thousand small writes of a hundred clients, a turn reads less than 
   expect(heardBy(clients)).toBe(10_000);
 });
 
-test('a caller with a hundred connections delays another one by only one turn, and gets shorter turns beside it', () => {
+test('a caller with a hundred connections delays a second caller by one turn at most, and then gets less per turn', () => {
   const intake = new Intake();
   const greedy = listOf(100, () => new Client());
   const modest = listOf(4, () => new Client('address:10.0.0.2'));
@@ -207,9 +207,9 @@ function servedMsBeside(everyMs: number, weights?: CallerWeights): number {
 }
 
 test.each([
-  ['is never paused while it is alone', Number.POSITIVE_INFINITY, 1_000, 1_000],
-  ['is hardly paused beside 20 frames a second', 50, 950, 990],
-  ['is served half of the time beside a busy caller', 2, 490, 550],
+  ['is never paused if it is the only caller', Number.POSITIVE_INFINITY, 1_000, 1_000],
+  ['is rarely paused if another caller sends 20 frames a second', 50, 950, 990],
+  ['is served half of the time if another caller is busy', 2, 490, 550],
 ])('a caller with a lasting backlog %s', (_title, everyMs, leastMs, mostMs) => {
   const servedMs = servedMsBeside(everyMs);
   expect(servedMs).toBeGreaterThanOrEqual(leastMs);
@@ -220,7 +220,7 @@ test('a caller with weight 4 and a lasting backlog is paused for a fifth of the 
   expect(servedMsBeside(2, new Map([['token:bulk', 4]])) / 1_000).toBeCloseTo(0.8, 1);
 });
 
-test('all waiting frames of a connection are reported, also if it does not pause', () => {
+test('a connection is told how many of its bytes wait to be decoded, until none are left', () => {
   const intake = new Intake();
   const client = new Client();
   const frame = writes(16, 120_000);
@@ -231,7 +231,7 @@ test('all waiting frames of a connection are reported, also if it does not pause
   expect([...reported]).toEqual([5, 4, 3, 2, 1, 0]);
 });
 
-test('work that waits for the end of a pause goes on when the intake is closed', () => {
+test('closing the frame intake ends the pause of a caller and runs the callbacks that waited for it', () => {
   const { frames, clock } = new Intake();
   frames.pauses.noteBacklog('token:bulk', 50);
   clock.advance(50);

@@ -75,7 +75,7 @@ test('if a client does not read, only as much of its body is generated as the sy
   expect((await buffer(response)).length).toBe(body.bytes);
 });
 
-test('above the limit, the client that stopped reading first is disconnected, and others get everything', async () => {
+test('above the memory limit, the client that stopped reading first is disconnected, and others get everything', async () => {
   const node = { bodies: httpBodies(80 * MIB), caller: CALLER };
   const responses: ServerResponse[] = [];
   const send = (to: ServerResponse): void => {

@@ -210,15 +210,15 @@ function allowed(may: May): readonly string[] {
   return ASKED.filter(([where, method]) => may(method, where)).map(([where, method]) => `${method} ${where}`);
 }
 
-test.each(WITHOUT_TLS)('without TLS: $who', async (caller) => {
+test.each(WITHOUT_TLS)('without TLS, $who can use exactly the permitted routes', async (caller) => {
   expect(await given(false, caller)).toEqual(allowed(caller.may));
 });
 
-test.each(WITH_TLS)('behind TLS: $who', async (caller) => {
+test.each(WITH_TLS)('with TLS, $who can use exactly the permitted routes', async (caller) => {
   expect(await given(true, caller)).toEqual(allowed(caller.may));
 });
 
-test('no path accepts other methods', async () => {
+test('each path accepts only the HTTP methods that are listed for it', async () => {
   expect(await given(false, { who: '', headers: PROGRAM, may: everything }, ALL)).toEqual(
     allowed(everything),
   );
@@ -242,7 +242,7 @@ test('administrative requests are recorded in the audit trail with target and ou
   ]);
 });
 
-test('the table contains every path of the node', async () => {
+test('the route table of these tests contains every HTTP path that the node serves', async () => {
   const files = ['routes.ts', 'kv.ts', 'dashboard-files.ts'];
   const sources = files.map((file) =>
     readFile(new URL(`../../../src/server/http/${file}`, import.meta.url), 'utf8'),

@@ -103,17 +103,17 @@ async function keysOf(query: string): Promise<unknown> {
 test.each([
   ['PUT', 'a?ifRevison=3', 'a condition that is misspelt'],
   ['PUT', 'a?ifAbsent=no', 'a flag that is neither true nor false'],
-  ['PUT', 'a?ifRevision=3&ifRevision=2', 'a condition that is said twice'],
-  ['PUT', 'a?lease=0', 'a lease that cannot be'],
-  ['PUT', 'a?lease=3&keepLease', 'a lease beside the one that is kept'],
-  ['PUT', 'a?ifVersion=9007199254740993', 'a version beyond all'],
-  ['DELETE', 'a?prefix=b', 'a range where a key is deleted'],
+  ['PUT', 'a?ifRevision=3&ifRevision=2', 'a repeated condition'],
+  ['PUT', 'a?lease=0', 'the invalid lease id 0'],
+  ['PUT', 'a?lease=3&keepLease', 'a lease together with keepLease'],
+  ['PUT', 'a?ifVersion=9007199254740993', 'a version that is too large'],
+  ['DELETE', 'a?prefix=b', 'a prefix together with a key'],
   ['GET', 'a?atRevision=0', 'a revision below the first'],
   ['GET', 'a?minRevision=-1', 'a negative revision'],
   ['GET', '?limit=-1', 'a negative limit'],
-  ['GET', '?limit=0', 'a limit of nothing'],
+  ['GET', '?limit=0', 'a limit of zero'],
   ['GET', 'a%zz', 'a key that is escaped wrongly'],
-  ['POST', 'a', 'a value that should have been put'],
+  ['POST', 'a', 'sending a value with POST instead of PUT'],
 ])('%s %s is refused for %s, and changes nothing', async (method, path) => {
   const before = machine.digest();
   const answer = await call(method, path, method === 'PUT' ? 'x' : undefined);
@@ -122,7 +122,7 @@ test.each([
   expect(machine.digest()).toBe(before);
 });
 
-test('an incomplete page contains the start of the next one, in both directions and within the prefix', async () => {
+test('a scan with more results says where to resume, and resumes in either direction and within a prefix', async () => {
   expect(await keysOf('')).toMatchObject({ records: ['a', 'b'], more: true, resume: 'b' });
   expect(await keysOf('after=b')).toMatchObject({ records: ['b2', 'c'], more: true, resume: 'c' });
   expect(await keysOf('after=c')).toMatchObject({ more: false });
@@ -131,7 +131,7 @@ test('an incomplete page contains the start of the next one, in both directions 
   expect(await keysOf('prefix=b&reverse&after=c')).toMatchObject({ records: ['b2', 'b'], more: false });
 });
 
-test('a scan supports limits on revisions, and earlier revisions', async () => {
+test('a scan can filter by modification revision and read at an earlier revision', async () => {
   expect(await keysOf('minModRevision=7')).toMatchObject({ records: ['a'], more: false });
   expect(await keysOf('minModRevision=3&maxModRevision=3&atRevision=6')).toMatchObject({ records: ['b'] });
 });
@@ -224,7 +224,7 @@ test('a value that is too large is refused, and the connection can be used for t
   agent.destroy();
 });
 
-test('the headers contain the length of a value, also without the value itself', async () => {
+test('GET and HEAD both return the byte length of the value in Content-Length', async () => {
   await call('PUT', 'é', 'häh');
   for (const method of ['GET', 'HEAD']) {
     const { headers } = await fetch(`${base}é`, { method });

@@ -62,7 +62,7 @@ test.each([
   ['behind', 'NO_QUORUM', 'installing a snapshot'],
   ['stopping', 'SHUTTING_DOWN', 'is stopping'],
 ] as const)(
-  'what is open when the node is %s ends with %s, which may be retried',
+  'open HTTP requests that are aborted because the node is %s fail with the retryable code %s',
   async (why, code, words) => {
     const http = requests('serving');
     const answers = [http.submit(READ, 'token:ci'), http.submit(WRITE, 'token:ci')].map((each) =>
@@ -88,7 +88,7 @@ test('requests to a stopped node are answered at once', async () => {
   expect(await open).toMatchObject({ code: 'SHUTTING_DOWN' });
 });
 
-test('no request is read while the node cannot answer it', async () => {
+test('a request to a node that is still starting fails with NO_QUORUM and the current startup step', async () => {
   await expect(requests('starting').submit(READ, 'token:ci')).rejects.toMatchObject({
     code: 'NO_QUORUM',
     message: 'the node does not serve yet: opening the log',

@@ -12,7 +12,7 @@ const KEYS = 12;
 
 test.each<{ what: string; telling: (key: string) => Operation }>([
   { what: 'replace', telling: (key) => put(key, '', { returnPrevious: true }) },
-  { what: 'are refused over', telling: (key) => put(key, '', { conditions: [{ type: 'absent' }] }) },
+  { what: 'conflict with', telling: (key) => put(key, '', { conditions: [{ type: 'absent' }] }) },
   {
     what: 'read',
     telling: (key) => ({
@@ -26,7 +26,7 @@ test.each<{ what: string; telling: (key: string) => Operation }>([
     }),
   },
 ])(
-  'values outside memory that the writes of one entry $what are sent in parts, one per turn',
+  'if the writes of one entry $what values stored on disk, their answers are spread over several turns',
   ({ telling }) => {
     const beyond = { budgetBytes: 0, cold: new MemoryBlocks() };
     const memory = { keySeed: 0, blockBytes: 4_096, beyond };

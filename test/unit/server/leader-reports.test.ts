@@ -3,7 +3,7 @@ import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { LeaderReports } from '../../../src/server/events/leader-reports.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
 
-it('the loss of a leader and its successor are logged, and the first leader is not', () => {
+it('a node logs the loss of a leader and each later leader, but not the first leader that it sees', () => {
   const lines: string[] = [];
   const say = (data: object, message: string): void => void lines.push(`${message} ${JSON.stringify(data)}`);
   const log = { error: say, warn: say, info: say, debug: say };

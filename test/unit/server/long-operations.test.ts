@@ -55,7 +55,7 @@ test('a deletion of many keys does not delay heartbeats, and is never partially 
   expect(bench.answers().at(-1)).toMatchObject({ id: 102, result: { count: 0 } });
 });
 
-test('a deletion of many keys does not delay heartbeats either when others write at the same moment', () => {
+test('a deletion of many keys does not delay heartbeats when another write arrives at the same moment', () => {
   const bench = benchWithKeys();
   bench.say(write(101, remove(ALL)), 620);
   bench.say(write(102, put('another key', 'value')), 620);
@@ -67,7 +67,7 @@ test('a deletion of many keys does not delay heartbeats either when others write
   expect(bench.answers().at(-1)).toMatchObject({ id: 102 });
 });
 
-test('a renewal of many leases counts with its real cost, so requests after it wait for the next turn', () => {
+test('a renewal of many leases uses up the work limit of a turn, so later requests wait for the next turn', () => {
   const bench = benchWithKeys();
   const ids = Array.from({ length: STEPS_PER_TURN }, (_, id) => BigInt(id + 1));
   bench.say(write(101, { type: 'leaseRenew', ids }), 620);
@@ -80,7 +80,7 @@ test('a renewal of many leases counts with its real cost, so requests after it w
   expect(bench.answers().at(-1)).toMatchObject({ id: 102 });
 });
 
-test('a deletion on full disks does not delay heartbeats either when others increment counters in the meantime', () => {
+test('on full disks, an increment does not force a running deletion of many keys to finish in one turn', () => {
   const bench = benchWithKeys();
   for (const peer of [N2, asMemberId('n3')])
     bench.hear({ type: 'space', of: 'disk', isShort: true }, 611, peer);
@@ -92,7 +92,7 @@ test('a deletion on full disks does not delay heartbeats either when others incr
   expect(bench.machine.isUnfinished).toBe(true);
 });
 
-test('operations after a deletion continue also if a snapshot has completed it', () => {
+test('a write that waits behind a large deletion is applied after a snapshot has forced that deletion to finish', () => {
   const bench = benchWithKeys();
   const pages = bench.machine.capture().pages();
   pages.next();
@@ -129,7 +129,7 @@ function under(prefix: string): DeleteOperation {
 }
 const scan: TxnStep = { ...SCAN, range: ALL, countOnly: true };
 
-test('several such operations that arrive together do not delay heartbeats either', () => {
+test('several large deletions that arrive together are applied in separate turns', () => {
   const prefixes = ['a', 'b', 'c', 'd'];
   const bench = filled(prefixes, KEYS);
   prefixes.forEach((prefix, at) => bench.say(write(1_001 + at, under(prefix)), 620));

@@ -119,7 +119,7 @@ test('a read whose client has given up is stopped', () => {
   expect(bench.answers()).toMatchObject([{ type: 'failed', id: 101, code: 'TIMEOUT' }]);
 });
 
-test('a read that would use too much memory by delaying writes lets them pass, and restarts', () => {
+test('a long read restarts and lets writes pass when the writes that wait for it use too much memory', () => {
   const reads = new LongReads(STEPS_PER_TURN);
   const told: number[] = [];
   let begun = 0;
@@ -142,7 +142,7 @@ test('a read that would use too much memory by delaying writes lets them pass, a
   expect({ told, begun }).toEqual({ told: [3], begun: 3 });
 });
 
-test('a write does not wait for a read until its client times out: the read restarts after it', () => {
+test('a write that has waited four seconds for a long read is applied, and the read restarts after it', () => {
   const bench = benchWithKeys();
   const manyTimes = { ...compareAll, when: Array.from({ length: 10 }, () => compareAll.when).flat() };
   bench.say(read(101, manyTimes, 60_000), 620);
@@ -184,7 +184,7 @@ test('the first entry of a new leader, which is empty, waits for at most one of 
   expect(answeredIds(bench)).toEqual([101]);
 });
 
-test('each of many small reads is checked only a few times', () => {
+test('with many queued small reads, each is checked for cancellation only a few times', () => {
   const CLIENTS = 200;
   const reads = new LongReads(1);
   let looks = 0;

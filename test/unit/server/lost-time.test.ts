@@ -11,7 +11,7 @@ function lastStamp(bench: Bench): number {
   return last?.kind === 'command' ? decodeEnvelope(last.data).clusterTimeMs : Number.NaN;
 }
 
-test('a leader that continues after a long silence counts at most an election timeout of it as cluster time', () => {
+test('while a leader hears from no quorum, cluster time advances by at most one election timeout', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.lead(600);
   // After several harmless silences, the leader continues for three election timeouts without a quorum.
@@ -31,7 +31,7 @@ test('a leader that continues after a long silence counts at most an election ti
   expect(lastStamp(bench) - before).toBeGreaterThanOrEqual(600 + 20);
 });
 
-test('a pause of the node between a request and its turn does not count either', () => {
+test('cluster time does not advance while the process is paused between receiving and handling a request', () => {
   const bench = new Bench(['n1']);
   bench.settle(600);
   bench.say(increment(1), 600);

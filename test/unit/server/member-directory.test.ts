@@ -11,7 +11,7 @@ function append(bench: Bench, entries: readonly Entry[], commit: number): void {
   bench.hearRaft({ ...message, readSeq: 0, sentAt: 10 }, 10);
 }
 
-test('a joining node accepts clients when its log has it as a member, and reports only committed members', () => {
+test('a joining node accepts clients once its log lists it as a member, and reports only committed members', () => {
   const bench = new Bench(['n2', 'n3']);
   bench.follow(10);
   expect(bench.toClient).toMatchObject([{ type: 'failed', id: 0, code: 'NO_QUORUM' }]);

@@ -62,11 +62,11 @@ const become = (learner: string, match: number, up: string): Membership | null =
   );
 
 describe('a requested membership change', () => {
-  test('adds a name whether or not its node has already connected', () => {
+  test('invites a new node by name, even if that node has not connected yet', () => {
     expect(membershipFor(add('n4'), situation())).toMatchObject({ voters: ids('n1 n2 n3'), invited: ['n4'] });
   });
 
-  test('a node without a valid name is not added, because no snapshot could have it', () => {
+  test('is refused if it adds a node with an invalid id', () => {
     expect(() => membershipFor(add(''), situation())).toThrow('an invalid node id');
   });
 
@@ -83,10 +83,10 @@ describe('a requested membership change', () => {
   });
 
   test.each([
-    ['the others would be no majority', remove('n1'), { up: 'n1 n2' }, 'NO_QUORUM'],
+    ['the remaining voters have no quorum', remove('n1'), { up: 'n1 n2' }, 'NO_QUORUM'],
     ['another change is under way', remove('n3'), { mayReconfigure: false }, 'CONFLICT'],
     ['another node leads', remove('n3'), { role: 'follower' }, 'NO_QUORUM'],
-  ] as const)('is refused where %s', (_why, wish, given, code) => {
+  ] as const)('is refused if %s', (_why, wish, given, code) => {
     expect(() => membershipFor(wish, situation(given))).toThrow(expect.objectContaining({ code }));
   });
 });
@@ -94,9 +94,9 @@ describe('a requested membership change', () => {
 describe('a node that asks to be admitted', () => {
   test.each([
     ['has been invited', 'n4', { invited: ['n4'] }, null],
-    ['has another directory, and the one before is long gone', "n3'", { up: 'n1 n2' }, null],
+    ['has a new data directory and the old one is long gone', "n3'", { up: 'n1 n2' }, null],
     ['has found its data damaged', "n3'", { up: 'n1 n2', awayMs: 0 }, 'n3'],
-  ] as const)('gets one as a learner when it %s', (_why, text, given, replaces) => {
+  ] as const)('is added as a learner if it %s', (_why, text, given, replaces) => {
     expect(ask(text, given, replaces)).toMatchObject({ voters: ids('n1 n2 n3'), learners: [idOf(text)] });
   });
 
@@ -107,8 +107,8 @@ describe('a node that asks to be admitted', () => {
 
   test.each([
     ['its name is new', 'n4', {}, null, /quorate member add n4/u],
-    ['its name runs with another directory', "n3'", {}, 'n3', /is already running with another/u],
-    ['the node may only be restarting', "n3'", { up: 'n1 n2', awayMs: 4_999 }, null, /may come back/u],
+    ['its id is in use with another directory', "n3'", {}, 'n3', /is already running with another/u],
+    ['its predecessor may be restarting', "n3'", { up: 'n1 n2', awayMs: 4_999 }, null, /may come back/u],
     [
       'members are changing',
       "n3'",
@@ -178,11 +178,11 @@ describe('the feature level of the cluster', () => {
   test.each([
     ['an old member', raised({ n2: 2, n3: 4 })],
     ['a member that is not connected', raised({ n2: 4 })],
-    ['a member that was connected only now', raised({ n2: 4, n3: 4 }, {}, 9_999)],
+    ['a member that has only just connected', raised({ n2: 4, n3: 4 }, {}, 9_999)],
     ['the only member, which has just started', raised({}, { voters: 'n1' }, 9_999)],
-    ['a learner that is old', raised({ n2: 4, n3: 4, n4: 2 }, { learners: 'n4' })],
-    ['members that are changing', raised({ n2: 4, n3: 4 }, { mayReconfigure: false })],
-  ])('waits for %s', (_what, next) => {
+    ['an old learner', raised({ n2: 4, n3: 4, n4: 2 }, { learners: 'n4' })],
+    ['a membership change in progress', raised({ n2: 4, n3: 4 }, { mayReconfigure: false })],
+  ])('is not raised because of %s', (_what, next) => {
     expect(next).toBeNull();
   });
 });

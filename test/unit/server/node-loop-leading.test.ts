@@ -36,7 +36,7 @@ function putOf(id: number, size: number): ClientMessage {
 }
 
 describe('a leader', () => {
-  it('commits writes that a follower forwards, whose answers follow', () => {
+  it('stays the leader while the only messages from its follower are forwarded writes', () => {
     const bench = leader();
     for (let now = 650; now <= 3_000; now += 50) {
       bench.hear(forward(now), now);
@@ -45,7 +45,7 @@ describe('a leader', () => {
     expect(bench.loop.view.isLeader).toBe(true);
   });
 
-  it('sets the weight of each caller, also for clients of other nodes', () => {
+  it('applies the configured weight of a caller to writes that a follower forwards', () => {
     const bench = new Bench(VOTERS, { callerWeights: new Map([['token:ci', 3]]) });
     bench.lead(600);
     const requests = Array.from({ length: 1_000 }, (_, number) => ({
@@ -62,7 +62,7 @@ describe('a leader', () => {
     expect(bench.machine.tableUses.fences.count).toBe(768);
   });
 
-  it('serves as many reads as before if a client does not read its answers', () => {
+  it('does not lower its admission limit for reads because a client does not read its answers', () => {
     const bench = leader();
     const at = {
       minRevision: 0,
@@ -78,7 +78,7 @@ describe('a leader', () => {
     expect(bench.answers()).toHaveLength(700);
   });
 
-  it('keeps a client that reads slowly, and reads nothing from it until it has caught up', () => {
+  it('does not disconnect a client as idle while it is slow to read, only after it has caught up', () => {
     const bench = leader();
     bench.loop.step({ type: 'clientSlow', connection: 1, isSlow: true }, 610);
     for (let now = 650; now <= 60_000; now += 50) bench.acknowledge(1, now);
@@ -89,14 +89,14 @@ describe('a leader', () => {
     expect(bench.closed).toEqual([1]);
   });
 
-  it('keeps a silent client within the process, such as an etcd program that waits for changes', () => {
+  it('does not disconnect an idle in-process client, such as an etcd client that waits for changes', () => {
     const bench = leader();
     bench.loop.step({ type: 'clientOpened', ...from(2), isLocal: true }, 610);
     for (let now = 650; now <= 45_100; now += 50) bench.acknowledge(1, now);
     expect(new Set(bench.closed)).toEqual(new Set([1]));
   });
 
-  it('also keeps a slow client whose earlier messages are only read now', () => {
+  it('does not disconnect a slow client as idle after an earlier message from it is processed', () => {
     const bench = leader();
     bench.loop.step({ type: 'clientSlow', connection: 1, isSlow: true }, 610);
     bench.say({ type: 'ping', nonce: 1 }, 620);
@@ -104,7 +104,7 @@ describe('a leader', () => {
     expect(bench.closed).toEqual([]);
   });
 
-  it('serves as many reads as before if a client waits for future revisions', () => {
+  it('does not lower its admission limit for reads because a client waits for future revisions', () => {
     const bench = leader();
     const query = { type: 'get' as const, keys: [Uint8Array.of(1)] };
     const ask = { type: 'read', level: 'linearizable', timeoutMs: 1_000, minRevision: 2 ** 50 } as const;
@@ -204,7 +204,7 @@ describe('a leader', () => {
     expect(bench.answers()).toContainEqual(expect.objectContaining({ type: 'answer', id: 2 }));
   });
 
-  it('does not answer requests of an old link over a new one', () => {
+  it('does not answer the earlier requests of a follower after that follower has reconnected', () => {
     const bench = leader();
     bench.hear({ type: 'readIndex', batch: 1 }, 610);
     bench.settle(610);
@@ -218,7 +218,7 @@ describe('a leader', () => {
     expect(bench.loop.unanswered).toBe(0);
   });
 
-  it('forwards its remaining writes after it was replaced, before later ones of the same client', () => {
+  it('forwards its pending writes to the new leader when it is deposed, before later writes of the same client', () => {
     const bench = leader();
     bench.say(increment(1), 700);
     bench.say(renew(2), 700);
@@ -271,7 +271,7 @@ describe('a leader', () => {
     expect(bench.stopped).toBe(true);
   });
 
-  it('repeats the handover if its successor does not take over, as long as it is stopping and the leader', () => {
+  it('tries the handover again while it is stopping if the successor does not take over', () => {
     const bench = leader();
     bench.loop.step({ type: 'stop' }, 610);
     for (let now = 610; now <= 1_310; now += 50) bench.acknowledge(1, now);

@@ -70,7 +70,7 @@ describe('a follower', () => {
 });
 
 describe('a leader that returns a wrong log position for a write', () => {
-  it('is disconnected, and the node continues', () => {
+  it('is refused by the follower, which answers the write with the outcome unknown', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     bench.say(increment(1), 20);
@@ -102,7 +102,7 @@ describe('a follower that is far behind', () => {
 });
 
 describe('a node that was paused between receiving a message and its turn', () => {
-  it("starts no election before it has read the leader's messages from that time", () => {
+  it('starts no election as a follower before it has read the messages that arrived during the pause', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     for (let now = 50; now < 1_000; now += HEARTBEAT_MS) bench.hearRaft(heartbeat(now, 1), now);
@@ -111,7 +111,7 @@ describe('a node that was paused between receiving a message and its turn', () =
     expect(bench.loop.view.leader).toBe(N2);
   });
 
-  it('remains the leader until it has read the answers', () => {
+  it('does not step down as the leader before it has read the replies that arrived during the pause', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.lead(600);
     for (let now = 650; now < 1_000; now += HEARTBEAT_MS) bench.acknowledge(1, now);
@@ -162,7 +162,7 @@ describe('a single node', () => {
     expect(bench.answers()).toHaveLength(1);
   });
 
-  it('measures the time of answers, without clients that disconnected before', () => {
+  it('measures the latency of writes, except those whose client disconnected before the answer', () => {
     const bench = new Bench(['n1']);
     bench.settle(600);
     bench.say(increment(1), 600);
@@ -202,7 +202,7 @@ describe('a follower', () => {
     expect(bench.sent('readIndex').at(-1)).toEqual({ type: 'readIndex', batch: 2 });
   });
 
-  it('repeats a request to the leader of a new term, and ignores late answers to the old one', () => {
+  it('repeats a read index request in a new term, and ignores a late answer to the old request', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     bench.say(get(1), 10);
@@ -232,7 +232,7 @@ describe('a follower', () => {
     ]);
   });
 
-  it('forwards renewals separately, because the leader delays them, and writes must not wait for their log position', () => {
+  it('forwards renewals and other writes in separate batches, because the leader delays renewals', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     bench.say(renew(1), 10);
@@ -261,7 +261,7 @@ describe('a follower', () => {
     expect(handedOver).toEqual([1, 1, 2].map((key) => encodeOperation(add(key))));
   });
 
-  it('forwards a write again if the leader refused it, so that it was never in a log', () => {
+  it('forwards a write again after one heartbeat interval if the leader refused it as not applied', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);
     bench.say(increment(1), 10);
@@ -288,7 +288,7 @@ describe('a follower', () => {
     expect(bench.settle(11 + HEARTBEAT_MS)).toBeGreaterThan(11 + HEARTBEAT_MS);
   });
 
-  it('refuses with NO_QUORUM after two election timeouts without a leader, and before that answers by the deadline', () => {
+  it('without a leader, fails a write with NO_QUORUM at its deadline or after two election timeouts', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.say(increment(1, 500), 0);
     bench.say(increment(2), 0);

@@ -98,7 +98,7 @@ test('a node stops asking to be admitted when its new cluster has been formed', 
   expect(n1.dials).toBe(before);
 });
 
-test('with slow heartbeats, a node waits longer until the others notice that its earlier process has ended', () => {
+test('with slow heartbeats, a node that is refused as already running retries for longer before it fails', () => {
   const answer: PeerMessage = { type: 'refuse', code: 'INCARNATION_FENCED', message: 'n1 runs already' };
   // With a heartbeat interval of a second, a dead link is detected after 10 to 30 s (link-tuning.ts).
   const n1 = new Asking(answer, { question: () => QUESTION, everyMs: 5 * 4_000 });
@@ -108,7 +108,7 @@ test('with slow heartbeats, a node waits longer until the others notice that its
   expect(n1.failures).toContain('INCARNATION_FENCED');
 });
 
-test('a node whose version is too old for the cluster ends, and names the version to run', () => {
+test('a node whose version is too old for the cluster fails at once with PROTOCOL_MISMATCH', () => {
   const message = 'run Quorate 0.3 or later on n1';
   const answer: PeerMessage = { type: 'refuse', code: 'PROTOCOL_MISMATCH', message };
   const n1 = new Asking(answer, { question: () => QUESTION, everyMs: 3_000 });
@@ -118,7 +118,7 @@ test('a node whose version is too old for the cluster ends, and names the versio
 
 const questionOfMember = (): PlaceWanted => ({ ...QUESTION, memberSince: 7 });
 
-test('a member without a leader asks at its second check, and immediately after a refusal', () => {
+test('a member without a leader asks its peers about its membership at the second check, or at once if refused', () => {
   const answer: PeerMessage = { type: 'refuse', code: 'NO_QUORUM', message: 'no leader either' };
   const n1 = new Asking(answer, { question: questionOfMember, everyMs: 3_000 });
   n1.search.hurry();

@@ -43,8 +43,8 @@ function apply(placed: PlacedWrites, index: number, term: number, writes: number
   placed.applied();
 }
 
-describe('placed writes', () => {
-  it('are answered by their ordinal when an entry of their term is applied at their index', () => {
+describe('pending writes whose log position is known', () => {
+  it('each get their own reply when the entry with their index and term is applied', () => {
     const { placed, told } = placedWrites();
     placed.add(write(1), 1, 5, 1, null);
     placed.add(write(2), 1, 5, 0, null);
@@ -53,7 +53,7 @@ describe('placed writes', () => {
     expect(told).toEqual(['2 answered 2 in term 1', '1 answered 3 in term 1']);
   });
 
-  it('are lost when an entry of another term is applied there, and not before (Raft §5.4.2, Figure 8)', () => {
+  it('are reported lost only when an entry of another term is applied at their index (Raft §5.4.2, Figure 8)', () => {
     // n1 leads term 1 and has write 1 at index 5. n2 leads term 2, reports that write 2 is at index 5, and fails.
     // Then n1 leads term 3 and commits its own entry 5.
     const { placed, told } = placedWrites();
@@ -64,7 +64,7 @@ describe('placed writes', () => {
     expect(told).toEqual(['1 answered 2 in term 1', '2 lost']);
   });
 
-  it('are lost in order when an entry of a later term is applied before them, however short the log is', () => {
+  it('are reported lost, in order, as soon as an entry of a later term is applied at a lower index', () => {
     const { placed, told } = placedWrites();
     placed.add(write(1), 1, 7, 0, null);
     placed.add(write(2), 1, 9, 0, null);
@@ -80,14 +80,14 @@ describe('placed writes', () => {
     expect(told.slice(2)).toEqual(['4 lost', '3 answered 2 in term 2']);
   });
 
-  it('have an unknown result if their position is reported too late', () => {
+  it('have an unknown result if their entry was applied before the position was reported', () => {
     const { placed, told } = placedWrites();
     placed.begin({ index: 5, term: 1 });
     placed.add(write(1), 1, 5, 0, null);
     expect(told).toEqual(['1 missed']);
   });
 
-  it('with a wrong position disconnect the peer that reported it, and end this node only if it was its own', () => {
+  it('blame the peer that reported a wrong position, and throw if this node computed the wrong position itself', () => {
     const { placed, told } = placedWrites();
     placed.add(write(1), 1, 5, 2, asMemberId('n2'));
     placed.add(write(2), 1, 5, 0, null);
@@ -97,7 +97,7 @@ describe('placed writes', () => {
     expect(() => apply(placed, 6, 1, 2)).toThrow('entry 6 lacks a request');
   });
 
-  it('that time out are removed, however long nothing is applied', () => {
+  it('are removed after they time out, even while no entry is applied', () => {
     const { placed, told } = placedWrites();
     for (let id = 1; id <= 1_000; id += 1) {
       const request = write(id);

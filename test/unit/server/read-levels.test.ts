@@ -24,8 +24,8 @@ function informed(index = 0): Bench {
   return bench;
 }
 
-describe('a bounded read on a follower', () => {
-  it('is answered with the age since the request to the leader was sent, not since its answer', () => {
+describe('a read with bounded staleness on a follower', () => {
+  it('reports an age measured from when the read index request was sent, not from its answer', () => {
     const bench = informed();
     expect(bench.answers()).toMatchObject([{ type: 'answer', id: 1, level: 'bounded', ageMs: 31 }]);
     bench.say(bounded(2, 100), 59);
@@ -34,7 +34,7 @@ describe('a bounded read on a follower', () => {
     expect(bench.sent('readIndex')).toHaveLength(1);
   });
 
-  it('waits until the state includes the index from that answer', () => {
+  it('waits until the follower has applied the read index that the leader returned', () => {
     const bench = informed(1);
     expect(bench.answers()).toEqual([]);
     const entries = [{ kind: 'noop', index: 1, term: 1 }] as const;
@@ -43,7 +43,7 @@ describe('a bounded read on a follower', () => {
     expect(bench.answers()).toMatchObject([{ type: 'answer', id: 1, ageMs: 41 }]);
   });
 
-  it('shares the request of a linearizable read, and the next request is sent when half of its bound has passed', () => {
+  it('reuses the read index of a linearizable read, and requests a new one after half of its bound', () => {
     const bench = new Bench(VOTERS);
     bench.follow(10);
     bench.say(get(1), 10);
@@ -85,7 +85,7 @@ describe('a bounded read on a follower', () => {
     }
   });
 
-  it('is not refused by a resumed node before it has read the messages of the leader', () => {
+  it('is not refused after a process pause before the follower has read the messages of the leader', () => {
     const bench = new Bench(VOTERS);
     bench.follow(10);
     bench.say(bounded(1, 1_000), 10);
@@ -96,7 +96,7 @@ describe('a bounded read on a follower', () => {
     expect(bench.answers()).toMatchObject([{ type: 'answer', id: 1, ageMs: late - 10 + 1 }]);
   });
 
-  it('causes another request if the link to the leader was interrupted, and is refused without a link', () => {
+  it('is refused with TOO_STALE and no age if the link to the leader breaks before the first read index arrives', () => {
     const bench = new Bench(VOTERS);
     bench.follow(10);
     bench.say(bounded(1, 1_000), 10);
@@ -109,7 +109,7 @@ describe('a bounded read on a follower', () => {
 });
 
 it.each<WantedLevel>(['linearizable', 'local', { maxStalenessMs: 1_000 }])(
-  'a read of level %j waits for its least revision',
+  'a read of level %j waits until the node has reached its minRevision',
   (level) => {
     const bench = new Bench(['n1']);
     bench.settle(600);

@@ -13,15 +13,15 @@ const READY = {
 } as const;
 
 test.each([
-  { what: 'has all that is committed', status: {}, reason: null },
-  { what: 'lacks some of it', status: { commitIndex: 9 }, reason: '2 entries behind' },
+  { what: 'with all commits applied is ready', status: {}, reason: null },
+  { what: 'with unapplied commits is not ready', status: { commitIndex: 9 }, reason: '2 entries behind' },
   {
-    what: 'deletes many keys while others write',
+    what: 'with blocked writes is not ready',
     status: { commitIndex: 9, digest: '' },
     reason: '2 entries wait until an operation on many keys is done',
   },
-  { what: 'deletes many keys, and nobody waits', status: { digest: '' }, reason: null },
-])('a node that $what reports whether it is ready', ({ status, reason }) => {
+  { what: 'whose deletion blocks nothing is ready', status: { digest: '' }, reason: null },
+])('a node $what', ({ status, reason }) => {
   expect(notReady({ ...READY, ...status }, null)).toBe(reason);
 });
 

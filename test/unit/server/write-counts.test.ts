@@ -49,14 +49,14 @@ class CountingNode {
   }
 }
 
-test('a node reports the number of its durable writes first on each link, and twice a second', () => {
+test('a node sends its count of durable writes as the first message on each link, and then twice a second', () => {
   const n1 = new CountingNode(812);
   expect(n1.said).toEqual([{ type: 'durableWrites', writes: 812 }]);
   n1.clock.advance(500);
   expect(n1.said).toHaveLength(2);
 });
 
-test('a peer that is new since the start first gets the number that the node found on its disk', () => {
+test('a peer that connects for the first time since the start first gets the write count found on disk at the start', () => {
   const n1 = new CountingNode(790);
   n1.log.writes = 5_000;
   n1.counts.admit({ type: 'peerUp', peer: nodeId('n3'), client: '' });
@@ -67,14 +67,14 @@ test('a peer that is new since the start first gets the number that the node fou
   expect(n1.olderThan).toEqual([812]);
 });
 
-test('the numbers of the other nodes are stored when they have changed', () => {
+test('a node stores the write counts of its peers when they have changed', () => {
   const n1 = new CountingNode(1);
   n1.hears({ type: 'durableWrites', writes: 20 });
   n1.clock.advance(30_000);
   expect(n1.saved).toEqual([{ n2: 20 }]);
 });
 
-test('they are stored one at a time, however long the disk takes, and then with their current values', async () => {
+test('on a slow disk, the write counts of peers are saved one save at a time, each with the newest values', async () => {
   const n1 = new CountingNode(1);
   const stored = new Deferred<void>();
   n1.stores = stored.promise;
@@ -89,7 +89,7 @@ test('they are stored one at a time, however long the disk takes, and then with 
   expect(n1.saved).toEqual([{ n2: 20 }, { n2: 22 }]);
 });
 
-test('votes and acknowledgements of an older copy do not count, also after a restart of this node', () => {
+test('votes of a peer are ignored while it reports fewer durable writes than this node has stored for it', () => {
   const n1 = new CountingNode(1, { n2: 20 });
   expect(n1.hears({ type: 'durableWrites', writes: 19 }, VOTE)).not.toContain(VOTE);
   expect(n1.said.at(-1)).toEqual({ type: 'rememberedWrites', writes: 20 });
@@ -97,7 +97,7 @@ test('votes and acknowledgements of an older copy do not count, also after a res
   expect(n1.hears({ type: 'durableWrites', writes: 21 }, VOTE)).toContain(VOTE);
 });
 
-test('a node that runs on an older copy learns that from a peer that remembers more writes', () => {
+test('a node detects that it runs on an old copy of its data when a peer remembers a higher write count', () => {
   const n1 = new CountingNode(19);
   n1.hears({ type: 'rememberedWrites', writes: 19 });
   expect(n1.olderThan).toEqual([]);
@@ -105,7 +105,7 @@ test('a node that runs on an older copy learns that from a peer that remembers m
   expect(n1.olderThan).toEqual([20]);
 });
 
-test('a node without a log reports no number, and ignores that of others', () => {
+test('a node without a log sends no write count, and ignores the count that a peer remembers for it', () => {
   const n1 = new CountingNode(null);
   n1.hears({ type: 'rememberedWrites', writes: 20 });
   expect([n1.said, n1.olderThan]).toEqual([[], []]);

@@ -44,7 +44,7 @@ function blank(file: Uint8Array, slot: number): Uint8Array {
 }
 
 describe('a flipped bit', () => {
-  it('in any record of the log, key or value, is refused and never read, except in keys of obsolete data', async () => {
+  it('in the key or value of a log record makes the log fail to open or read (keys of obsolete records excepted)', async () => {
     const disk = await smallLog();
     const sound = await readAll(disk.clone());
     const seen = new Map<string, number>();
@@ -64,7 +64,7 @@ describe('a flipped bit', () => {
     expect([...seen.keys()].toSorted()).toEqual(['CORRUPT', 'RECOVERING']);
   });
 
-  it('in either slot of the watermark leaves the other slot and the whole log usable', async () => {
+  it('in one of the two slots of the watermark file leaves the other slot and the whole log usable', async () => {
     const disk = await smallLog();
     const sound = await readAll(disk.clone());
     const file = disk.files.get(WATERMARK_FILE) ?? new Uint8Array(0);
@@ -80,14 +80,14 @@ describe('a flipped bit', () => {
     }
   });
 
-  it('in both slots causes RECOVERING', async () => {
+  it('in both slots of the watermark file makes opening the log fail with RECOVERING', async () => {
     const disk = await smallLog();
     for (const slot of [0, 1])
       flip(disk.files.get(WATERMARK_FILE) ?? new Uint8Array(0), slot * SLOT_BYTES * 8 + 300);
     expect(await outcome(disk, null)).toBe('RECOVERING');
   });
 
-  it('in the identity file is refused', () => {
+  it('in the identity file makes decoding the file fail', () => {
     const voters = ['n1', 'n2'].map((id) => ({ id, incarnation: 'ab'.repeat(16) }));
     const genesis = { clusterId: 'cd'.repeat(16), clusterName: 'orders', voters };
     const identity: Identity = {

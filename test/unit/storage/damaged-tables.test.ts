@@ -51,7 +51,7 @@ function withDamagedFilters(table: Uint8Array): Uint8Array {
   throw new Error('the table has no filters');
 }
 
-test('every flipped bit of a table is detected, also one that only makes a number longer', async () => {
+test('every single flipped bit in a LevelDB table file is detected', async () => {
   const log = await logWithTables(1);
   const table = await readFile(
     path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? ''),
@@ -65,7 +65,7 @@ test('every flipped bit of a table is detected, also one that only makes a numbe
   }
 });
 
-test('while a table is checked, the next one is already being read', async () => {
+test('the check of LevelDB tables reads the next table without waiting for the current one', async () => {
   const log = await logWithTables(2);
   const bothAsked = new Deferred<void>();
   let asked = 0;
@@ -81,7 +81,7 @@ test('while a table is checked, the next one is already being read', async () =>
   expect(asked).toBe(2);
 });
 
-test('a damaged table is reported, whatever the next one contains', async () => {
+test('a damaged table is reported even if reading the next table fails', async () => {
   const log = await logWithTables(2);
   const names = (await readdir(log)).toSorted();
   const [damaged, unreadable] = names.filter((name) => name.endsWith('.ldb'));
@@ -93,14 +93,14 @@ test('a damaged table is reported, whatever the next one contains', async () => 
   expect(await findFlaw({ names, read })).toMatchObject({ file: damaged });
 });
 
-test('a node in a larger cluster sets its damaged log aside and starts again', async () => {
+test('a node of a three-node cluster replaces its data directory if a table is damaged, and records the reason', async () => {
   const { identity } = await openFolder(await damagedFolder(3));
   expect(identity.replaces?.reason).toMatch(
     /cannot be used: log\/\d+\.ldb, at byte \d+: its filters are damaged$/u,
   );
 });
 
-test('data that a process was writing when it ended is not reported as damage', async () => {
+test('a table file that disappears once during the check is not reported as damage, and the log opens', async () => {
   const folder = await temporaryFolder();
   for (const first of [1, 11]) {
     const { directory, log } = await openLogIn(folder);
@@ -120,7 +120,7 @@ test('data that a process was writing when it ended is not reported as damage', 
   await engine.close();
 });
 
-test('a single node does not pass damaged records to LevelDB, which could crash the process, and names the file', async () => {
+test('a single node with a damaged table block refuses to start with CORRUPT, and names the file', async () => {
   const folder = await damagedFolder(1);
   const log = path.join(folder, 'log');
   const table = path.join(log, (await readdir(log)).find((name) => name.endsWith('.ldb')) ?? '');
@@ -138,7 +138,7 @@ test('a single node does not pass damaged records to LevelDB, which could crash 
   await expect(openLogIn(folder)).rejects.toMatchObject(refusal);
 });
 
-test('a single node continues with a log in which only filters are damaged, and reports where', async () => {
+test('a single node starts with a warning if only the filters of a LevelDB table are damaged', async () => {
   const folder = await damagedFolder(1);
   const warning = /^log\/\d+\.ldb, at byte \d+: its filters are damaged; Quorate still uses the file/u;
   {
@@ -150,7 +150,7 @@ test('a single node continues with a log in which only filters are damaged, and 
   expect(directory.warnings).toEqual([expect.stringMatching(warning)]);
 });
 
-test('a log that temporarily cannot be opened is not passed to LevelDB, which would delete it', async () => {
+test('if a LevelDB log file is temporarily unreadable, opening fails and no entries are lost', async () => {
   const folder = await temporaryFolder();
   const { directory, log } = await openLogIn(folder);
   await written(log, append(commands(1, 9, 1)));
@@ -166,7 +166,7 @@ test('a log that temporarily cannot be opened is not passed to LevelDB, which wo
   expect((await openLogIn(folder)).log.recovered.last.index).toBe(9);
 });
 
-test('if the disk refuses what LevelDB writes when it opens, the log is not reported as damaged', async () => {
+test('if LevelDB cannot write while it opens, the error is IO_FAILED and the log opens intact later', async () => {
   const folder = await temporaryFolder();
   const { directory, log } = await openLogIn(folder);
   await written(log, append(commands(1, 9, 1)));

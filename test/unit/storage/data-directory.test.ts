@@ -35,7 +35,7 @@ async function madeFolder(): Promise<string> {
 }
 
 describe('a data directory', () => {
-  it('is created with its parents, only for its owner, and keeps its identity', async () => {
+  it('is created with its parents, is accessible only to its owner, and keeps its identity when reopened', async () => {
     const folder = path.join(await temporaryFolder(), 'a', 'b');
     const made = await openFolder(folder);
     const { incarnation } = made.identity;
@@ -55,12 +55,12 @@ describe('a data directory', () => {
     expect((await openFolder(folder)).identity).toEqual(made.identity);
   });
 
-  it('gets a new incarnation each time one is created', async () => {
+  it('gets an incarnation (a random id) that differs from that of another directory', async () => {
     const [one, two] = [await openFolder(await temporaryFolder()), await openFolder(await temporaryFolder())];
     expect(one.identity.incarnation).not.toBe(two.identity.incarnation);
   });
 
-  it('stores the first genesis that it gets, and no other', async () => {
+  it('keeps the first genesis record that is saved, and refuses one of another cluster', async () => {
     const folder = await temporaryFolder();
     const made = await openFolder(folder);
     const genesis = genesisOf(made.identity.incarnation);
@@ -73,7 +73,7 @@ describe('a data directory', () => {
     expect((await openFolder(folder)).identity.genesis).toEqual(genesis);
   });
 
-  it('is closed to other users if it was open to them, and that is reported', async () => {
+  it('is restricted to its owner with a warning if other users had access to it', async () => {
     const folder = await madeFolder();
     await chmod(folder, 0o755);
     const opened = await openFolder(folder);
@@ -150,7 +150,7 @@ describe('a data directory is refused without any change', () => {
     expect(await fingerprint(folder)).toEqual(before);
   });
 
-  it('if its cluster has a higher feature level, and the hint names the version', async () => {
+  it('if its cluster uses a newer feature level, and the error names the version that is needed', async () => {
     const folder = await madeFolder();
     const raised = { voters: [asMemberId('n1#1')], outgoing: [], learners: [], roster: [], level: 3 };
     const directory = await openFolder(folder);

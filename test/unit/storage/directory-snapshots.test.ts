@@ -13,7 +13,7 @@ import { append, commands, MEMBERS, wholeLog, written } from './log-calls.ts';
 import { fetchSnapshot, makeSnapshot, readSnapshot, snapshotAt } from './snapshot-calls.ts';
 
 describe('a data directory with snapshots', () => {
-  it('stores them only for its owner, in chunks of 256 KiB, and finds them again', async () => {
+  it('stores snapshots in 256 KiB chunks that only its owner can read, and finds them after a restart', async () => {
     const folder = await temporaryFolder();
     const { directory, log } = await openLogIn(folder);
     await written(log, append(commands(1, 9, 1)));
@@ -33,7 +33,7 @@ describe('a data directory with snapshots', () => {
     expect(await readdir(path.join(folder, 'snapshots'))).toEqual([]);
   });
 
-  it('opens a new log after the old one was closed, which continues after a snapshot that was fetched in the meantime', async () => {
+  it('reopens its log so that it continues after a snapshot that was fetched while the log was open', async () => {
     const folder = await temporaryFolder();
     const { directory, log } = await openLogIn(folder);
     await written(log, append(commands(1, 9, 1)));
@@ -48,7 +48,7 @@ describe('a data directory with snapshots', () => {
     expect(await wholeLog((await openLogIn(folder)).log, 509)).toEqual(commands(501, 509, 3));
   });
 
-  it('opens no new log after a write has failed, because LevelDB would acknowledge writes that it loses', async () => {
+  it('refuses to reopen its log after a failed write, because LevelDB could then lose acknowledged writes', async () => {
     const folder = await temporaryFolder();
     const { directory, log } = await openLogIn(folder);
     await rm(path.join(folder, 'log', 'LOCK'));
@@ -70,7 +70,7 @@ describe('a data directory with snapshots', () => {
 });
 
 describe('a file that is overwritten in place', () => {
-  it('is closed after its last write, so that no other file gets the data', async () => {
+  it('is closed only after its pending write, so the data cannot reach a file that reuses the descriptor', async () => {
     const folder = await temporaryFolder();
     const files = new NodeFileEngine(folder);
     await files.replace('a', Uint8Array.of(1));

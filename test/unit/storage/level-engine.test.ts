@@ -26,18 +26,18 @@ async function read(engine: LevelEngine): Promise<unknown> {
   return await engine.range(bytes('a'), bytes('z'), 10, false);
 }
 
-describe('a database that cannot be read', () => {
+describe('a read from LevelDB', () => {
   it.each([
     ['gone', (table: string) => rm(table)],
     ['cut', (table: string) => truncate(table, 60)],
-  ])('is unusable if one of its files is %s', async (_, harm) => {
+  ])('fails with CORRUPT if a table file is %s', async (_, harm) => {
     const { engine, tables } = await engineWithTable();
     for (const table of tables) await harm(table);
     expect(await refusal(read(engine))).toBe('CORRUPT');
     await engine.close();
   });
 
-  it('can be read again after any other error of the disk', async () => {
+  it('fails with IO_FAILED, not CORRUPT, if a table file exists but cannot be read', async () => {
     const { engine, tables } = await engineWithTable();
     for (const table of tables) {
       await rm(table);

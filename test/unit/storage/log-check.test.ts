@@ -33,8 +33,8 @@ function keyOf(block: number): string {
   return Buffer.from(blockKey(block * 10 + 1)).toString('hex');
 }
 
-describe('a log that is checked periodically', () => {
-  it('is valid after normal writes, a truncation and a compaction', async () => {
+describe('the periodic check of the log', () => {
+  it('finds no damage after normal writes, a truncation and a compaction', async () => {
     const { log } = await openedLog();
     expect(await pass(log)).toBeNull();
     await written(log, {
@@ -50,7 +50,7 @@ describe('a log that is checked periodically', () => {
     expect(await pass(log)).toBeNull();
   });
 
-  it.each([0, 17, BLOCKS - 1])('reports a flipped bit in block %i, and a missing block', async (block) => {
+  it.each([0, 17, BLOCKS - 1])('reports block %i if it has a flipped bit or is missing', async (block) => {
     const { disk, log } = await openedLog();
     const key = keyOf(block);
     const record = disk.records.get(key);
@@ -63,7 +63,7 @@ describe('a log that is checked periodically', () => {
     expect(await pass(log)).toBe(block * 10 + 1);
   });
 
-  it('reports a flipped bit in any record of term and vote, which the next start would read', async () => {
+  it('reports a flipped bit in an old or the newest record of term and vote', async () => {
     for (const end of [10, 160, BLOCKS * 10]) {
       const { disk, log } = await openedLog();
       const value = disk.records.get(Buffer.from(stateKey(end)).toString('hex'))?.value ?? new Uint8Array(0);
@@ -73,7 +73,7 @@ describe('a log that is checked periodically', () => {
   });
 
   it.each([0, 1, 15, 16, 17, 32])(
-    'reports a damaged or missing newest record %i blocks later',
+    'reports a damaged or missing newest record of term and vote in a log of %i blocks',
     async (blocks) => {
       const disk = freshDisk();
       const log = await openOn(disk);
@@ -90,7 +90,7 @@ describe('a log that is checked periodically', () => {
     },
   );
 
-  it('continues the check from its last position, and starts again after a truncation', async () => {
+  it('proceeds in steps, and starts over if the log was truncated below its position', async () => {
     const { log } = await openedLog();
     const first = await step(log, null);
     expect(first.next?.after.index).toBe(160);

@@ -28,7 +28,7 @@ async function idleWrite(log: LogStore): Promise<void> {
   await written(log, append([]));
 }
 
-describe('a compaction', () => {
+describe('a log compaction', () => {
   it('removes whole blocks with the next write', async () => {
     const { disk, log } = await logOf(4);
     log.compact(25, () => {});
@@ -57,7 +57,7 @@ describe('a compaction', () => {
     expect(await wholeLog(log, 1_502)).toEqual(commands(1_501, 1_502, 1));
   });
 
-  it('writes by itself if there was no write for a second, and later writes wait for it', async () => {
+  it('starts its own write after a second without writes, and the next append waits for that write', async () => {
     const clock = new ManualClock();
     const { disk } = await logOf(150);
     const log = await openOn(disk, { schedule: clock.schedule.bind(clock) });
@@ -86,7 +86,7 @@ describe('a compaction', () => {
     await log.close();
   });
 
-  it('completes soon without other writes, however much there is to remove', async () => {
+  it('removes 1,000 blocks within two seconds even if there are no other writes', async () => {
     const clock = new ManualClock();
     const { disk } = await logOf(1_000);
     const log = await openOn(disk, { schedule: clock.schedule.bind(clock) });
@@ -98,7 +98,7 @@ describe('a compaction', () => {
     expect(log.baseIndex).toBe(10_000);
   });
 
-  it('is never undone, and continues from its position when its limit increases', async () => {
+  it('ignores a lower index than before, and continues when it is given a higher one', async () => {
     const { log } = await logOf(4);
     log.compact(30, () => {});
     log.compact(10, () => {});
@@ -112,7 +112,7 @@ describe('a compaction', () => {
     expect(log.baseIndex).toBe(40);
   });
 
-  it('is detected by the next opening, which continues after it', async () => {
+  it('survives a crash or a restart, and the reopened log can be compacted further', async () => {
     const { disk, log } = await logOf(4);
     await makeSnapshot(snapshotsOn(disk), { index: 25, term: 1 });
     log.compact(25, () => {});
@@ -137,7 +137,7 @@ describe('a compaction', () => {
     }
   });
 
-  it('returns no removed entries, and ends a read that it has overtaken', async () => {
+  it('cuts short a read that is in progress, and later reads return no removed entries', async () => {
     const { disk, log } = await logOf(3);
     log.compact(20, () => {});
     await turn();
@@ -155,7 +155,7 @@ describe('a compaction', () => {
     expect(await readEntries(log, 21, 30)).toEqual(commands(21, 30, 1));
   });
 
-  it('is combined with a truncation as with any other write', async () => {
+  it('can share one write with a truncation, and both take effect', async () => {
     const { disk, log } = await logOf(4);
     await makeSnapshot(snapshotsOn(disk), { index: 20, term: 1 });
     log.compact(20, () => {});
@@ -167,7 +167,7 @@ describe('a compaction', () => {
     }
   });
 
-  it('also removes a damaged last block if a snapshot contains all of it', async () => {
+  it('removes a damaged last block if all its entries are to be compacted', async () => {
     const { disk, log } = await logOf(4);
     const last = disk.records.get(Buffer.from(blockKey(31)).toString('hex'));
     last?.value.fill(0, 20, 30);
@@ -178,7 +178,7 @@ describe('a compaction', () => {
     expect(await wholeLog(log, 42)).toEqual(commands(41, 42, 1));
   });
 
-  it('also removes a damaged block if a snapshot contains its entries', async () => {
+  it('removes damaged blocks in the middle of the log, at the latest with the next compaction', async () => {
     const { disk, log } = await logOf(4);
     await makeSnapshot(snapshotsOn(disk), { index: 30, term: 1 });
     for (const first of [1, 21]) {
@@ -193,7 +193,7 @@ describe('a compaction', () => {
     expect(log.baseIndex).toBe(40);
   });
 
-  it('must not exceed the log, and removed entries cannot be truncated: both are errors of the caller', async () => {
+  it('throws for an index beyond the log, and so does a truncation of compacted entries', async () => {
     const { log } = await logOf(2);
     expect(() => log.compact(21, () => {})).toThrow('only what is in the log');
     log.compact(15, () => {});

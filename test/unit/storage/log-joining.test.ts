@@ -43,7 +43,7 @@ async function goesOn(log: LogStore, term: number): Promise<void> {
   expect(await wholeLog(log, index + 3)).toEqual(commands(index + 1, index + 3, term));
 }
 
-describe('a log beside snapshots', () => {
+describe('a log that is opened in a directory with snapshots', () => {
   it('is unchanged if it contains the last entry of the newest snapshot', async () => {
     const disk = await closedLog();
     for (const index of [5, 25, 30]) await fetched(disk, { index, term: 2 });
@@ -56,7 +56,7 @@ describe('a log beside snapshots', () => {
     ['ends before the newest one does', { index: 50, term: 2 }],
     ['has another entry where the newest one ends', { index: 20, term: 1 }],
     ['has another entry at its very end', { index: 30, term: 1 }],
-  ])('starts again after the snapshot if the log %s, and keeps term and vote', async (_, last) => {
+  ])('is reset to begin after the newest snapshot, and keeps term and vote, if it %s', async (_, last) => {
     const disk = await closedLog();
     await fetched(disk, last);
     const log = await openOn(disk);
@@ -74,7 +74,7 @@ describe('a log beside snapshots', () => {
     expect((await openOn(disk)).recovered.last.index).toBe(last.index + 3);
   });
 
-  it('starts again in the term of the snapshot if that is later, with no vote in it', async () => {
+  it('takes the term of the snapshot and clears its vote if the snapshot has a later term', async () => {
     const disk = await closedLog();
     await fetched(disk, { index: 50, term: 7 });
     const log = await openOn(disk);
@@ -82,7 +82,7 @@ describe('a log beside snapshots', () => {
     await goesOn(log, 7);
   });
 
-  it('releases the space that it used before it started again', async () => {
+  it('releases the disk space of its old entries when it is reset to a snapshot', async () => {
     const disk = await closedLog();
     await fetched(disk, { index: 50, term: 2 });
     const reclaimed: boolean[] = [];
@@ -103,7 +103,7 @@ describe('a log beside snapshots', () => {
     await goesOn(log, 7);
   });
 
-  it('is kept if the snapshot is damaged', async () => {
+  it('keeps its entries if the newest snapshot is damaged, and a warning names that snapshot', async () => {
     const disk = await closedLog();
     await fetched(disk, { index: 20, term: 2 });
     await fetched(disk, { index: 50, term: 2 });
@@ -118,13 +118,13 @@ describe('a log beside snapshots', () => {
     expect(warnings).toEqual([`snapshot ${idAt(50)} is damaged`]);
   });
 
-  it('refuses to start again if that would remove entries that are known to be committed', async () => {
+  it('is refused as CORRUPT if the snapshot conflicts with an entry that is known to be committed', async () => {
     const disk = await closedLog();
     await fetched(disk, { index: 10, term: 1 });
     expect(await refusal(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('starts again correctly after a crash at any step of that', async () => {
+  it('ends up beginning after the snapshot, even after a crash at any step of the reset', async () => {
     // The watermark covers entries up to an index above, at or below the snapshot.
     for (const index of [20, 30, 50]) {
       const disk = await closedLog();
@@ -148,7 +148,7 @@ describe('a log beside snapshots', () => {
 });
 
 describe('a compacted log', () => {
-  it('is refused if no remaining snapshot reaches its base', async () => {
+  it('is refused if no remaining snapshot covers the entries that were removed', async () => {
     const disk = await compactedLog();
     const snapshots = snapshotsOn(disk);
     expect((await openOn(disk, { snapshots })).baseIndex).toBe(20);
@@ -157,13 +157,13 @@ describe('a compacted log', () => {
     expect(await refusal(openOn(disk))).toBe('RECOVERING');
   });
 
-  it('searches for snapshots again if there were none before the lock was acquired', async () => {
+  it('opens with snapshots that had not been found before the directory was locked', async () => {
     const disk = await compactedLog();
     const snapshots = snapshotsOn(disk, () => {}, false);
     expect((await openOn(disk, { snapshots })).baseIndex).toBe(20);
   });
 
-  it('is refused in another directory, also with its snapshots', async () => {
+  it('is refused as CORRUPT in another data directory, even together with its snapshots', async () => {
     const disk = await compactedLog();
     const incarnation = 'f'.repeat(32);
     disk.files.set(WATERMARK_FILE, freshSlots(chainStart(incarnation)));

@@ -59,7 +59,7 @@ describe('the durable log', () => {
     expect(await wholeLog(await openOn(disk), 200)).toEqual(commands(1, 200, 1));
   });
 
-  it('reads the requested entries with one database request, however large the blocks are, and continues with another one', async () => {
+  it('reads each range of entries with a single database request, even if the range spans several large blocks', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     const entries = Array.from({ length: 9 }, (_, at) => command(at + 1, 1, 'x'.repeat(50_000)));
@@ -72,7 +72,7 @@ describe('the durable log', () => {
     expect(page).toHaveBeenCalledTimes(2);
   });
 
-  it('refuses a second write before the first one has completed, and one that leaves a gap, as errors of the caller', async () => {
+  it('throws on a write that starts before the previous one has completed, or that leaves a gap', async () => {
     const { log } = await openLogIn(await temporaryFolder());
     const first = written(log, append(commands(1, 2, 1)));
     expect(() => log.write(append(commands(3, 3, 1)), () => {})).toThrow('one write is in flight');
@@ -105,7 +105,7 @@ describe('the durable log', () => {
     expect(await refusal(readEntries(log, 4, 5))).toBe('CORRUPT');
   });
 
-  it('ends a read that a truncation has overtaken, and returns nothing that was truncated before', async () => {
+  it('cuts short a read that runs during a truncation, and later reads return no truncated entries', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(log, append(commands(1, 5, 1)));
@@ -120,7 +120,7 @@ describe('the durable log', () => {
     expect(await readEntries(log, 8, 9)).toEqual([]);
   });
 
-  it('returns nothing for entries that are removed from the disk before the confirmation has arrived', async () => {
+  it('returns no entries for a read of a range whose truncation is on disk but not yet confirmed', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     for (const first of [1, 6, 11]) await written(log, append(commands(first, first + 4, 1)));

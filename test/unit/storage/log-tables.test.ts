@@ -33,7 +33,7 @@ async function bytesIn(folder: string): Promise<number> {
   return found.reduce((sum, file) => sum + (file?.size ?? 0), 0);
 }
 
-it('writes each table once, and releases the space of compacted entries', async () => {
+it('LevelDB never merges the tables of a growing log, and log compaction releases their disk space', async () => {
   const folder = await temporaryFolder();
   const { directory, log } = await openLogIn(folder);
   const tables = path.join(folder, 'log');

@@ -51,7 +51,7 @@ function envelopeAt(clusterTimeMs: number): Uint8Array {
 }
 
 describe('opening a log', () => {
-  it('accepts a log that ends at the watermark and the state record, and updates the watermark', async () => {
+  it('accepts an intact log after a clean close or a crash, and moves the watermark to its end', async () => {
     for (const closed of [true, false]) {
       const disk = await threeBlocks({ closed });
       const log = await openOn(disk);
@@ -61,7 +61,7 @@ describe('opening a log', () => {
     }
   });
 
-  it('refuses a damaged block, also the last one, because the state record covers it', async () => {
+  it('refuses a log with a damaged block as CORRUPT, even if it is the last block', async () => {
     for (const closed of [true, false]) {
       for (const first of [1, 11, 21]) {
         const disk = await threeBlocks({ closed });
@@ -81,14 +81,14 @@ describe('opening a log', () => {
     }
   });
 
-  it('refuses a database that is behind the watermark, even if it is otherwise valid', async () => {
+  it('refuses an otherwise valid log that ends before the point that the watermark file records as durable', async () => {
     const disk = await threeBlocks({ closed: true });
     disk.delete(blockKey(21));
     disk.delete(stateKey(30));
     expect(await refusal(openOn(disk))).toBe('RECOVERING');
   });
 
-  it('refuses a lost vote, because batches without entries count too', async () => {
+  it('refuses a log that has lost its last write, even if that write held only a term and vote', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(log, append(commands(1, 10, 1)));
@@ -99,7 +99,7 @@ describe('opening a log', () => {
     expect(await refusal(openOn(disk))).toBe('RECOVERING');
   });
 
-  it('refuses a missing or damaged state record', async () => {
+  it('refuses a log whose state record (term and vote) is missing or damaged', async () => {
     const missing = await threeBlocks({ closed: true });
     missing.delete(stateKey(30));
     expect(await refusal(openOn(missing))).toBe('RECOVERING');
@@ -108,7 +108,7 @@ describe('opening a log', () => {
     expect(await refusal(openOn(broken))).toBe('CORRUPT');
   });
 
-  it('refuses blocks without a state record, even with a current watermark', async () => {
+  it('refuses a log that has blocks but no state record, even if the watermark records no writes', async () => {
     const disk = await threeBlocks({ closed: true });
     for (const end of [10, 20, 30]) disk.delete(stateKey(end));
     disk.files.set(WATERMARK_FILE, freshSlots(chainStart(INCARNATION)));
@@ -124,7 +124,7 @@ describe('opening a log', () => {
     expect(await refusal(openOn(blank))).toBe('RECOVERING');
   });
 
-  it('refuses a valid block at the right position from another history', async () => {
+  it('refuses a valid block that has the right indexes but comes from a different log', async () => {
     const other = freshDisk();
     const log = await openOn(other);
     await written(log, append(commands(1, 9, 1)));
@@ -150,7 +150,7 @@ describe('opening a log', () => {
     }
   });
 
-  it('refuses a term below that of the last entry, because the vote of a term would be lost', async () => {
+  it('refuses a log whose stored term is lower than the term of its last entry', async () => {
     const disk = await threeBlocks({ closed: true });
     const found = decodeState(recordAt(disk, stateKey(30)));
     if (found.kind !== 'sound') throw new Error('not a state record');
@@ -158,19 +158,19 @@ describe('opening a log', () => {
     expect(await refusal(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('refuses a valid tail without its state record, because that record and possibly a vote are lost', async () => {
+  it('refuses a log whose last block has no state record, because a vote may have been lost with it', async () => {
     const disk = await threeBlocks({ closed: false });
     disk.delete(stateKey(30));
     expect(await refusal(openOn(disk))).toBe('RECOVERING');
   });
 
-  it('refuses a state record at the position of another one', async () => {
+  it('refuses a log in which an older state record is stored under the key of the newest one', async () => {
     const disk = await threeBlocks({ closed: false });
     disk.put(stateKey(30), recordAt(disk, stateKey(20)));
     expect(await refusal(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('refuses an entry that exists again because its truncation was lost, even if a later vote exists', async () => {
+  it('refuses a log in which truncated entries are back although a later vote was stored', async () => {
     const disk = await threeBlocks({ closed: false });
     const other = disk.clone();
     const log = await openOn(other);
@@ -180,7 +180,7 @@ describe('opening a log', () => {
     await expect(openOn(disk)).rejects.toThrow('the removed entries are back');
   });
 
-  it('refuses the rest of a tail if its truncation was lost and later writes were not', async () => {
+  it('refuses a log in which a truncation was lost but a later append was stored', async () => {
     const disk = await threeBlocks({ closed: false });
     const other = disk.clone();
     const log = await openOn(other);
@@ -190,7 +190,7 @@ describe('opening a log', () => {
     expect(await refusal(openOn(disk))).toBe('CORRUPT');
   });
 
-  it('reports an unknown format, wherever it is', async () => {
+  it('reports FORMAT_UNSUPPORTED for an unknown format in a block, a state record or the watermark', async () => {
     for (const key of [blockKey(1), blockKey(21), stateKey(30)]) {
       const disk = await threeBlocks({ closed: true });
       disk.put(key, reseal(recordAt(disk, key)));
@@ -202,7 +202,7 @@ describe('opening a log', () => {
     expect(await refusal(openOn(disk))).toBe('FORMAT_UNSUPPORTED');
   });
 
-  it('limits the commit hint to the entries of the log, and finds the newest cluster time', async () => {
+  it('lowers a stored commit index to the last entry, and restores the highest cluster time of the entries', async () => {
     const disk = freshDisk();
     const log = await openOn(disk);
     await written(

@@ -18,7 +18,7 @@ function memberOfTwo(nodeId: string, incarnation: string): Identity {
   return { ...fresh, genesis, membership: { index: 5, membership: lists } };
 }
 
-test('other nodes have the data that a learner loses, but not the data that the only voter loses', () => {
+test('a learner can get lost data back from other nodes, but the only voter cannot', () => {
   expect(hasOthers(memberOfTwo('n2', OTHER), true)).toBe(true);
   expect(hasOthers(memberOfTwo('n1', LONE), true)).toBe(false);
 });

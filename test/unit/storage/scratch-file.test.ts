@@ -28,7 +28,7 @@ function expectAllOf(file: ScratchFile, block: number, written: Uint8Array): voi
   }
 }
 
-test('every part of every block has the written content, also after blocks were replaced', async () => {
+test('any range of a block in the scratch file reads back as written, even after other blocks were freed', async () => {
   const folder = await temporaryFolder();
   const file = new ScratchFile(path.join(folder, 'scratch'));
   const blocks = new Map<number, Uint8Array>();
@@ -49,7 +49,7 @@ test('every part of every block has the written content, also after blocks were 
   file.close();
 });
 
-test('a folder without blocks has no scratch file, and a file that remained after a crash causes no error', async () => {
+test('the scratch file is never visible in its folder, and a file left by a crash causes no error', async () => {
   const folder = await temporaryFolder();
   const place = path.join(folder, 'scratch');
   const file = new ScratchFile(place);
@@ -61,7 +61,7 @@ test('a folder without blocks has no scratch file, and a file that remained afte
   file.close();
 });
 
-test('changed and lost bytes are refused, not returned', async () => {
+test('reading changed or missing bytes of the scratch file fails with IO_FAILED', async () => {
   const folder = await temporaryFolder();
   const place = path.join(folder, 'scratch');
   // The file keeps this second name after its original one is removed.

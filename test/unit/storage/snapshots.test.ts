@@ -41,7 +41,7 @@ function flip(bytes: Uint8Array | undefined, bit: number): void {
 }
 
 describe('a snapshot', () => {
-  it('exists with all its bytes after it was completed, also after a restart, and the newest one is first', async () => {
+  it('can be read completely once it is finished, also after a restart, and is listed newest first', async () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const made = [await makeSnapshot(store, AT_40), await makeSnapshot(store, AT_20, { chunks: 1 })];
@@ -53,7 +53,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('does not exist before its manifest, however much of it is written', async () => {
+  it('is not listed until its manifest is written, however many chunks are on disk', async () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const writer = store.begin(idAt(20));
@@ -66,7 +66,7 @@ describe('a snapshot', () => {
     expect((await foundOn(disk)).manifests).toHaveLength(1);
   });
 
-  it('accepts a chunk again that the disk has refused, and counts it once', async () => {
+  it('accepts a chunk again after its write has failed, and counts the chunk once', async () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const [first, second] = chunksOf(contentOf('x', 2, CHUNK_BYTES), CHUNK_BYTES);
@@ -84,7 +84,7 @@ describe('a snapshot', () => {
     expect(await store.read(id, 1)).toEqual(second);
   });
 
-  it('refuses chunks that readers would look for elsewhere, as an error of the caller', async () => {
+  it('throws on a chunk that is empty, is too large, or follows a short chunk', async () => {
     const writer = (await foundOn(emptyDisk())).begin(idAt(20));
     expect(() => writer.write(new Uint8Array(0), () => {})).toThrow('neither empty nor too large');
     expect(() => writer.write(new Uint8Array(CHUNK_BYTES + 1), () => {})).toThrow(
@@ -94,7 +94,7 @@ describe('a snapshot', () => {
     expect(() => writer.write(new Uint8Array(1), () => {})).toThrow('only the last chunk');
   });
 
-  it('does not exist if any bit of its manifest is flipped, and the older one is kept', async () => {
+  it('is ignored with a warning if any bit of its manifest is flipped, and an older snapshot is still listed', async () => {
     const disk = emptyDisk();
     const older = await makeSnapshot(await foundOn(disk), AT_20);
     const { manifest } = await makeSnapshot(await foundOn(disk), AT_40);
@@ -108,7 +108,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('is refused chunk by chunk if its data is damaged, too short or missing', async () => {
+  it('fails with CORRUPT on reading a chunk that is damaged, too short or missing', async () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const { manifest, content } = await makeSnapshot(store, AT_20);
@@ -147,7 +147,7 @@ describe('a snapshot', () => {
 });
 
 describe('a snapshot from another node', () => {
-  it('continues after a restart with the first missing or damaged chunk', async () => {
+  it('resumes its download after a restart at the first missing or damaged chunk', async () => {
     const { manifest, content } = snapshotAt(AT_20, CHUNK_BYTES, { chunks: 5 });
     const chunks = chunksOf(content, CHUNK_BYTES);
     const disk = emptyDisk();
@@ -186,7 +186,7 @@ describe('a snapshot from another node', () => {
     expect(store.manifests).toEqual([manifest]);
   });
 
-  it('is abandoned after the write in progress, which would otherwise create its file again', async () => {
+  it('leaves no file behind if it is discarded while a chunk is being written', async () => {
     const { manifest, content } = snapshotAt(AT_20, CHUNK_BYTES);
     const [first, second] = chunksOf(content, CHUNK_BYTES);
     const disk = emptyDisk();
@@ -239,7 +239,7 @@ describe('a snapshot from another node', () => {
 });
 
 describe('keeping only some snapshots', () => {
-  it('deletes all others and the rest of unfinished ones, but nothing that is in progress or belongs to others', async () => {
+  it('deletes the other snapshots and abandoned files, but not snapshots in progress or unrelated files', async () => {
     const disk = emptyDisk();
     const earlier = await foundOn(disk);
     for (const index of [1, 2, 3]) await makeSnapshot(earlier, { index, term: 1 });
@@ -276,7 +276,7 @@ describe('keeping only some snapshots', () => {
     expect(removed).toEqual([`snapshots/${idAt(20)}.manifest`, `snapshots/${idAt(20)}`]);
   });
 
-  it('returns nothing to a reader that it has overtaken, whereas damage causes an error', async () => {
+  it('makes a concurrent read of a deleted snapshot return null instead of an error', async () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const { manifest } = await makeSnapshot(store, AT_20);
@@ -287,7 +287,7 @@ describe('keeping only some snapshots', () => {
     await kept;
   });
 
-  it('keeps a snapshot that was completed after the call', async () => {
+  it('does not delete a snapshot that is finished after the deletion was requested', async () => {
     const disk = emptyDisk();
     const store = await foundOn(disk);
     const writer = store.begin(idAt(20));

@@ -45,8 +45,8 @@ function claimed(disk: MemoryDisk): number {
   return readSlots(disk.files.get(WATERMARK_FILE) ?? new Uint8Array()).newest?.end.index ?? -1;
 }
 
-describe('the watermark', () => {
-  it('records two batches at once, and never before they are durable', async () => {
+describe('the watermark (a file that records how much of the log is durable)', () => {
+  it('is written once for every two large batches, and only after they are durable', async () => {
     const { disk, heard, start, inFlight } = await bench();
     start(1, 10);
     disk.complete('batch');
@@ -69,7 +69,7 @@ describe('the watermark', () => {
     expect(claimed(disk)).toBe(0);
   });
 
-  it('records eight small batches at once, and treats a term, a vote or a truncation as a large one', async () => {
+  it('is written once for every eight small batches, but a new term or a truncation counts as a large batch', async () => {
     const { disk, start, inFlight, timers } = await bench();
     start(1, 3);
     disk.complete('batch');
@@ -102,7 +102,7 @@ describe('the watermark', () => {
     expect(inFlight()).toEqual(['file']);
   });
 
-  it('measures a batch by its content, because one entry can contain the puts of hundreds of clients', async () => {
+  it('treats a batch as large by its bytes, because one entry can contain the puts of hundreds of clients', async () => {
     const { disk, log, heard } = await bench();
     const write = (index: number, bytes: number): void => {
       const entry = { kind: 'command', index, term: 1, data: new Uint8Array(bytes) } as const;
@@ -124,7 +124,7 @@ describe('the watermark', () => {
     expect(disk.pending).toEqual([]);
   });
 
-  it('delays a batch until the writes from the meantime are recorded too', async () => {
+  it('makes a new batch wait for a second watermark write if the first one does not cover enough batches', async () => {
     const { disk, start, timers, inFlight } = await bench();
     for (const index of [1, 2]) {
       start(index, index);
@@ -145,7 +145,7 @@ describe('the watermark', () => {
     expect(claimed(disk)).toBe(4);
   });
 
-  it('delays a batch only while two earlier ones are not recorded', async () => {
+  it('makes a new batch wait only while two earlier batches are not yet recorded', async () => {
     const { disk, heard, start, inFlight } = await bench();
     for (const first of [1, 11]) {
       start(first, first + 9);
@@ -169,7 +169,7 @@ describe('the watermark', () => {
     expect(claimed(disk)).toBe(10);
   });
 
-  it('does not consider the log idle while batches arrive', async () => {
+  it('is not written by the idle timer while batches keep arriving', async () => {
     const { disk, start, timers, inFlight } = await bench();
     start(1, 2);
     disk.complete('batch');
@@ -224,7 +224,7 @@ describe('the watermark', () => {
     expect(heard.at(-1)).toBe('written 16');
   });
 
-  it('makes its first failure permanent for the log', async () => {
+  it('makes the pending write and all later writes of the log fail once it could not be written', async () => {
     const { disk, start, heard, log, timers } = await bench();
     start(1, 10);
     disk.complete('batch');

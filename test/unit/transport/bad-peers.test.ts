@@ -58,7 +58,7 @@ const HOSTILE: readonly Hostile[] = [
   },
 ];
 
-test.each(HOSTILE)('$what closes the connection of the unknown or known peer, and no other', async (row) => {
+test.each(HOSTILE)('$what closes only its own connection, before or after the hello', async (row) => {
   await using n2 = await TestNode.open('n2');
   await using n3 = await TestNode.open('n3');
   n3.join({});
@@ -128,7 +128,7 @@ test('a silent peer is disconnected after 10 heartbeats', async () => {
   await until('the end', () => n1.isClosed);
 });
 
-test('after several harmless silences, a silent peer is tolerated for longer', async () => {
+test('with a patience factor of 3, a silent peer is disconnected after 30 heartbeats instead of 10', async () => {
   const clock = new ManualClock();
   await using n2 = await TestNode.open('n2', { clock, patience: () => 3 });
   n2.join({});
@@ -200,7 +200,7 @@ test('an address that accepts connections and never answers is tried again every
   expect(n1.told).toEqual([]);
 });
 
-test('each step of an attempt has its own time limit, because each takes a round trip', async () => {
+test('the timeout of a connection attempt restarts after each step, because each step takes a round trip', async () => {
   const clock = new ManualClock();
   using mute = await muteServer();
   await using n1 = await TestNode.open('n1', { clock });
@@ -233,7 +233,7 @@ test('a new connection of a peer replaces its old link, which may be half-open',
   expect(n2.warnings).toEqual([]);
 });
 
-test('the old link ends when this node answers the new one with its hello, and delivers nothing after that', async () => {
+test('when a peer reconnects, its old link closes as soon as this node answers the hello, and delivers nothing more', async () => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using old = await FakePeer.join(n2, 'n1');

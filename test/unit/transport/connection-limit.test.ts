@@ -18,7 +18,7 @@ test('one connection too many closes the oldest one from the address with the mo
   expect(places.all()).toEqual([b2, a2, b3, c1]);
 });
 
-test('for some time, a connection can only lose its place to an address with fewer connections', () => {
+test('during its grace period, a connection is evicted only for one from an address with fewer connections', () => {
   const clock = new ManualClock();
   const places = new ConnectionLimit(2, clock, 1_000);
   const [a1, a2, a3, b1, a4] = [from('a'), from('a'), from('a'), from('b'), from('a')];
@@ -30,7 +30,7 @@ test('for some time, a connection can only lose its place to an address with few
   expect(places.take(a4)).toBe(a2);
 });
 
-test('a connection has one place, and releases it once', () => {
+test('a connection that is added twice counts once towards the limit, and is released once', () => {
   const places = new ConnectionLimit(4, new ManualClock(), 0);
   const socket = from('a');
   places.take(socket);

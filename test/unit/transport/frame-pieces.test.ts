@@ -7,7 +7,7 @@ import { addressesOf, TestNode, until } from './test-node.ts';
 
 const FRAME = Uint8Array.from({ length: 100_000 }, (_, i) => i % 251);
 
-test('a frame in several pieces is complete with the last one, and its growth is reported on the way', () => {
+test('a frame that arrives in pieces reports progress after each piece, and is returned with the last one', () => {
   const partial = new PartialFrame(FRAME.length);
   for (const round of [1, 2]) {
     const pieces = inPieces(FRAME);

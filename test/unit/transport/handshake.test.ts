@@ -91,8 +91,8 @@ const ROWS: readonly Row[] = [
   { other: 'does not know a setting that must be equal', says: { settings: {} }, decision: 'accept' },
 ];
 
-describe('the decision about a peer that', () => {
-  test.each(ROWS)('$other is $decision', ({ own, says, decision }) => {
+describe('the handshake with a peer that', () => {
+  test.each(ROWS)('$other results in $decision', ({ own, says, decision }) => {
     const side: OwnSide = { self: identity('n2'), genesis: null, dialled: null, ...own };
     const verdict = judgeHello(side, hello('n1', 'n2', says));
     expect(verdict.accept ? 'accept' : verdict.code).toBe(decision);
@@ -111,7 +111,7 @@ test('a refusal names both sides and the next step', () => {
   });
 });
 
-test('a node with another data directory is told to ask to be admitted', () => {
+test('a peer with a known name but a different data directory is refused with INCARNATION_FENCED', () => {
   const side: OwnSide = { self: identity('n2'), genesis: genesisOf(1), dialled: null };
   const verdict = judgeHello(side, hello('n1', 'n2', { incarnation: incarnationOf('n1', 1) }));
   expect(verdict).toEqual({
@@ -121,7 +121,7 @@ test('a node with another data directory is told to ask to be admitted', () => {
   });
 });
 
-test('settings that may differ are accepted, and reported with both values', () => {
+test('a peer that differs only in non-critical settings is accepted, with warnings that show both values', () => {
   const side: OwnSide = { self: identity('n2'), genesis: null, dialled: null };
   const settings = { heartbeatMs: '50', keyBytesMax: '1024', zone: 'a' };
   const verdict = judgeHello(side, hello('n1', 'n2', { settings }));
@@ -135,7 +135,7 @@ test('settings that may differ are accepted, and reported with both values', () 
   });
 });
 
-test('two sides with the same records reach the same decision, whichever of them checks', () => {
+test('two nodes without a genesis agree on whether to accept each other, whichever of them checks the hello', () => {
   const strangers: readonly Partial<PeerHello>[] = [
     {},
     { clusterName: 'other' },

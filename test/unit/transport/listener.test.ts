@@ -124,7 +124,7 @@ async function get(
   });
 }
 
-test('a port that is in use is refused with ADDRESS_IN_USE, its number and the next step', async () => {
+test('listening on a port that is in use fails with ADDRESS_IN_USE, the address and a hint', async () => {
   await using port = await open();
   const { host, port: number } = port.listener.address;
   await expect(open({ port: number })).rejects.toMatchObject({
@@ -156,7 +156,7 @@ test.each<[string, Try, number]>([
   socket.terminate();
 });
 
-test('normal requests are passed to their handler under the same rules', async () => {
+test('plain HTTP requests reach the handler, unless their Origin or Host is refused with 403', async () => {
   await using port = await open({ onRequest: (asked, response) => response.end(`you asked ${asked.url}`) });
   expect(await get(port)).toEqual({ status: 200, body: 'you asked /livez' });
   const refused = await get(port, { origin: 'https://evil.example.org' });
@@ -205,14 +205,14 @@ test('a connection has one request at a time, so that unread answers do not accu
   expect(held).toHaveLength(1);
 });
 
-test('one request may wait for the end of an answer that was already written', async () => {
+test('one pipelined request may wait behind an answer that is already written, and the next one gets 429', async () => {
   await using port = await open({ onRequest: (_, response) => void response.end() });
   const socket = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(4));
   await until('the refusal', () => socket.closed);
   expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200', 'HTTP/1.1 429']);
 });
 
-test('a port without a handler answers which protocol it supports', async () => {
+test('a port without an HTTP handler answers 426 and names its WebSocket subprotocol', async () => {
   await using port = await open();
   const { status, body } = await get(port);
   expect(status).toBe(426);
@@ -265,7 +265,7 @@ test('an endless body closes the connection, however steadily it arrives', async
   });
 });
 
-test('the received part of a message is reported until it is complete', async () => {
+test('the number of received bytes of an incomplete message is reported, and 0 when it is complete', async () => {
   const told: number[] = [];
   await using port = await open({
     onConnection: (socket) => void socket.on('unfinished', (bytes) => void told.push(bytes)),
@@ -330,7 +330,7 @@ test('idle connections from one address do not block new ones, and do not close 
   for (const socket of [quietOne, ...idle]) socket.destroy();
 });
 
-test('connections that stay open after an answer have separate places', async () => {
+test('when too many keep-alive connections are open, the least recently used one is closed', async () => {
   await using port = await open({ connectionsMax: 2, onRequest: (_, response) => response.end('here') });
   const ask = 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n';
   const sockets: Awaited<ReturnType<typeof raw>>[] = [];

@@ -53,7 +53,7 @@ test('a request that offers HTTP/2 is answered in HTTP/1.1', async () => {
   expect(answer).toContain('GET /livez ');
 });
 
-test('its body is read as that of any other request, also if it arrives later', async () => {
+test('the body of a request that offers HTTP/2 is read completely, even if a part of it arrives later', async () => {
   const put = ['PUT /v1/kv/%ff HTTP/1.1', 'Host: 127.0.0.1', ...OFFER, 'Content-Length: 10', '\r\n'].join(
     '\r\n',
   );
@@ -65,19 +65,19 @@ test('an offer of a protocol that does not exist is ignored', async () => {
   expect(await answerTo([...put, 'Content-Length: 4', '\r\n'].join('\r\n'), 'body')).toContain('PUT / body');
 });
 
-test('a request that is sent before the last answer is answered after it', async () => {
+test('a pipelined request that offers HTTP/2 is answered or refused only after the request before it', async () => {
   const first = ['GET /first HTTP/1.1', 'Host: 127.0.0.1', '\r\n'].join('\r\n');
   const second = ['GET /second HTTP/1.1', 'Host: 127.0.0.1', ...OFFER, '\r\n'].join('\r\n');
   // Node 22 and later read it as any other pipelined request, which is refused; Node 20 hands over the connection.
   expect(await answerTo(first + second)).toMatch(/GET \/first [^]*(?:GET \/second |HTTP\/1\.1 429 )/u);
 });
 
-test('the same access rules apply to it', async () => {
+test('a request that offers HTTP/2 is refused with 403 if its Host is not allowed', async () => {
   const foreign = ['GET /livez HTTP/1.1', 'Host: rebound.example.org', ...OFFER, '\r\n'].join('\r\n');
   expect(await answerTo(foreign)).toMatch(/^HTTP\/1\.1 403 /u);
 });
 
-test('a connection that offers it with every request does not use more memory each time', async () => {
+test('a connection that offers HTTP/2 with every request does not accumulate event listeners', async () => {
   const listener = await listenHere();
   const socket = connect(listener.address.port, '127.0.0.1');
   const waiting = new Set<string | undefined>();

@@ -13,7 +13,7 @@ test('messages that fit in one frame are sent in one frame and in order', () => 
   expect(outbox.bytes).toBe(0);
 });
 
-test('a frame ends before it exceeds its target size, and a larger message has its own', () => {
+test('messages are split into frames of at most the target size, and a larger message gets its own frame', () => {
   const outbox = new Outbox(LIMITS);
   const messages = [question(1), append(700), append(700), append(3_000), question(2), question(3)];
   for (const message of messages) outbox.push(message, 0);
@@ -34,7 +34,7 @@ test.each([
   expect(new Outbox(LIMITS).push(question(1), row.inSocket)).toBe(row.other);
 });
 
-test('messages that are waiting in the outbox count too', () => {
+test('messages that wait in the outbox count towards the limits, like the bytes that wait in the socket', () => {
   const outbox = new Outbox(LIMITS);
   outbox.push(append(5_000), 0);
   expect(outbox.push(append(1), 0)).toBe('dropped');

@@ -156,7 +156,7 @@ test('no messages are queued for a peer without a link', async () => {
   expect(n1.stats('n2').bufferedBytes).toBe(0);
 });
 
-test('a peer that is temporarily not a member, as while an old log is read, keeps its link', async () => {
+test('a peer that is briefly missing from the membership, as during log replay, keeps its link', async () => {
   await using network = await pair();
   const { n1, n2, clock } = network;
   const known = (...ids: readonly string[]) => ({

@@ -78,7 +78,7 @@ test.each(CASES)(
   },
 );
 
-test('a peer that accepts this node and is refused by it gets no messages, and reports no link', async () => {
+test('a peer that refuses the hello of this node gets no messages, and is never reported as connected', async () => {
   await using n2 = await TestNode.open('n2', { clock: new ManualClock() });
   n2.join({});
   using n1 = await FakePeer.open(n2);
@@ -107,7 +107,7 @@ test('messages that arrive with a refused hello are not delivered', async () => 
   expect(n2.told).toEqual([]);
 });
 
-test('a genesis keeps the links of its members, closes those of others, and is in the next hello', async () => {
+test('once a node has a genesis, it closes its links to non-members only, and sends the cluster id in its hello', async () => {
   await using n1 = await TestNode.open('n1');
   await using n2 = await TestNode.open('n2');
   await using n3 = await TestNode.open('n3', { self: wiped('n3') });
@@ -127,7 +127,7 @@ test('a genesis keeps the links of its members, closes those of others, and is i
   expect(late.received[0]).toMatchObject({ type: 'hello', clusterId: clusterId(1) });
 });
 
-test('differences in settings that may differ are reported on both sides, and the link stays open', async () => {
+test('a difference in a non-critical setting causes a warning on both sides, and the link stays open', async () => {
   await using n1 = await TestNode.open('n1', { self: { settings: { keyBytesMax: '1024' } } });
   await using n2 = await TestNode.open('n2', { self: { settings: { keyBytesMax: '4096' } } });
   n2.join({});

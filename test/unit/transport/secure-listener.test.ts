@@ -74,7 +74,7 @@ test('a client that delays the TLS handshake is disconnected after 5 s, whatever
   socket.terminate();
 });
 
-test('connections count once after the TLS handshake, and no longer after their first frame', async () => {
+test('a TLS connection counts as one silent connection after the handshake, until it sends its first frame', async () => {
   await using port = await open(new ManualClock(), 2);
   const { host, port: number } = port.listener.address;
   const sockets = [0, 1].map(() => new WebSocket(`wss://${host}:${number}`, PEER_SUBPROTOCOL, { ca }));

@@ -16,7 +16,7 @@ const operation = OPERATIONS.increment;
 const encoded = encodeOperation(operation);
 
 describe('an operation with acknowledged replies', () => {
-  it('is three bytes longer, which contain the distance to the acknowledged sequence, and otherwise contains nothing about it', () => {
+  it('has a prefix of three bytes with the distance to the acknowledged sequence, and is otherwise unchanged', () => {
     const bytes = withAcknowledgement(0x0102, encoded);
     expect(Buffer.from(bytes).toString('hex')).toBe(`020102${Buffer.from(encoded).toString('hex')}`);
     expect(plainBytes(decodeAcknowledged(bytes, LIMITS))).toEqual({
@@ -38,7 +38,7 @@ describe('an operation with acknowledged replies', () => {
     expect(decodeAcknowledged(Uint8Array.from(bytes), LIMITS)).toMatchObject({ ok: false });
   });
 
-  it('returns the only key that it writes, if there is just one, without decoding the operation', () => {
+  it('reveals its key without being decoded if it is a single-key write, and no key otherwise', () => {
     const key = Buffer.from('key');
     const conditions = [{ type: 'present' }, { type: 'version', version: 3 }] as const;
     const deletion = { type: 'delete', conditions: [], returnPrevious: true } as const;
@@ -88,7 +88,7 @@ describe('an operation on sessions or leases', () => {
     [100, true],
     [2 ** 40, true],
     [2 ** 40 + 1, false],
-  ])('opens one for %d ms: %s', (ttlMs, ok) => {
+  ])('sessionOpen with a TTL of %d ms is accepted: %s', (ttlMs, ok) => {
     expect(decodeAcknowledged(encodeOperation({ type: 'sessionOpen', ttlMs }), LIMITS).ok).toBe(ok);
   });
 
@@ -103,7 +103,7 @@ describe('an operation on sessions or leases', () => {
     'leaseRevoke',
     'leaseExpire',
   ] as const)(
-    '%s is refused when it is cut short, goes on, has flags, or stands in a transaction',
+    '%s is refused if it is truncated, has trailing bytes or flags, or is inside a transaction',
     (type) => {
       const bytes = encodeOperation(OPERATIONS[type]);
       const flagged = Uint8Array.from(bytes);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ByteReader } from '../../../src/wire/bytes/byte-reader.ts';
 
-it('a reader that has passed its end returns zeros and nothing else, even if bytes are left', () => {
+it('after a read past the end, a reader returns only zeros and empty arrays, even if bytes are left', () => {
   const reader = new ByteReader(Uint8Array.of(7, 0, 9, 1, 2));
   expect(reader.byte()).toBe(7);
   expect(reader.bytes16()).toEqual(new Uint8Array(0));

@@ -12,7 +12,7 @@ function read(piece: ByteReader | null, count: number): readonly number[] | unde
   return piece?.complete === true ? bytes : undefined;
 }
 
-it('pieces contain the received bytes, wherever the chunks are divided', () => {
+it('take() returns the appended bytes in order, wherever the chunks are divided', () => {
   const bytes = new ChunkedBytes();
   for (const chunk of [[], [1], [2, 3, 4], [], [5, 6, 7, 8], [9]]) bytes.append(Uint8Array.from(chunk));
   expect([2, 3, 0, 2, 2].map((count) => read(bytes.take(count), count))).toEqual([
@@ -25,7 +25,7 @@ it('pieces contain the received bytes, wherever the chunks are divided', () => {
   expect(bytes.length).toBe(0);
 });
 
-it('an incomplete piece is not returned, and none of its bytes are lost', () => {
+it('take() returns null if too few bytes have arrived, and keeps those bytes for the next call', () => {
   const bytes = new ChunkedBytes();
   bytes.append(Uint8Array.of(1, 2));
   expect(bytes.take(3)).toBeNull();

@@ -46,7 +46,7 @@ describe('a quorate:// URL', () => {
     expect(codeOf(() => parseEndpoints(url))).toBe('INVALID_ARGUMENT');
   });
 
-  it.each(['', 'quorate://', 'a:7400,'])('"%s" lacks an address, and is told so', (url) => {
+  it.each(['', 'quorate://', 'a:7400,'])('"%s" is refused for a missing address', (url) => {
     expect(() => parseEndpoints(url)).toThrow(`an address is missing in "${url}"`);
   });
 

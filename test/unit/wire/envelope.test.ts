@@ -27,7 +27,7 @@ function changed(at: number, byte: number): Uint8Array {
 }
 
 describe('an envelope', () => {
-  it('without requests consists of its header with the stamp', () => {
+  it('without requests consists only of its header, which contains the cluster time', () => {
     const empty = encodeEnvelope(7, []);
     expect(empty.length).toBe(18);
     expect(decodeEnvelope(empty)).toEqual({ clusterTimeMs: 7, requests: [] });

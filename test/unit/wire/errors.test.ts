@@ -15,7 +15,7 @@ const FIXED = `CONFLICT NOT_FOUND NO_QUORUM TIMEOUT UNAVAILABLE OVERLOADED KEY_T
    DRILL_REFUSED TRANSFER_REFUSED EPOCH_FENCED SESSION_NOT_OWNED`.split(/\s+/u);
 
 describe('the table of error codes', () => {
-  it('contains exactly the names that programs know', () => {
+  it('contains exactly the fixed list of public codes', () => {
     expect(Object.keys(ERROR_CODES).toSorted()).toEqual(FIXED.toSorted());
   });
 
@@ -66,7 +66,7 @@ describe('a QuorateError', () => {
     expect('cause' in new QuorateError('CLOSED', 'closed')).toBe(false);
   });
 
-  it('is recognized whichever loaded copy of the package created it, and no other error is', () => {
+  it('is recognized by QuorateError.is even from another copy of the package, and a lookalike is not', () => {
     const fromAnotherCopy = Object.assign(new Error('x'), { [Symbol.for('quorate.error')]: true });
     const likeOne = Object.assign(new Error('x'), { name: 'QuorateError', code: 'CONFLICT' });
     const notAnError = { [Symbol.for('quorate.error')]: true };
@@ -79,7 +79,7 @@ describe('a QuorateError', () => {
   });
 });
 
-describe('a refusal of the state machine', () => {
+describe('the error for a refusal by the state machine', () => {
   it.each([
     [{ code: 'CONFLICT', current: null } as const, 'the condition does not hold: the key does not exist', 0],
     [
@@ -97,13 +97,13 @@ describe('a refusal of the state machine', () => {
       'the condition does not hold: the key has revision 7',
       7,
     ],
-  ])('for a condition contains the current revision', (failure, message, currentRevision) => {
+  ])('contains the current revision if a condition failed', (failure, message, currentRevision) => {
     const error = fromFailure(failure);
     expect(error).toMatchObject({ code: 'CONFLICT', message, outcome: 'not-applied', retryable: false });
     expect(error.details).toEqual({ currentRevision });
   });
 
-  it('for a revision that cannot be read contains the valid range', () => {
+  it('contains the oldest or newest readable revision if the requested one is out of range', () => {
     expect(fromFailure({ code: 'COMPACTED', floor: 40 })).toMatchObject({
       code: 'COMPACTED',
       message: 'history begins at revision 40',
@@ -116,7 +116,7 @@ describe('a refusal of the state machine', () => {
     });
   });
 
-  it('for a step of a transaction names that step', () => {
+  it('names the step at which a transaction failed', () => {
     const at = 'do[1].otherwise[0]';
     const error = fromFailure({ code: 'TXN_FAILED', at, cause: { code: 'CONFLICT', current: null } });
     expect(error).toMatchObject({
@@ -128,7 +128,7 @@ describe('a refusal of the state machine', () => {
     expect(again).toMatchObject({ code: 'DUPLICATE_KEY', details: { at } });
   });
 
-  it('for a counter contains the reason', () => {
+  it('says why a counter could not be incremented', () => {
     expect(fromFailure({ code: 'NOT_A_COUNTER' }).message).toBe('the value is not a decimal 64-bit integer');
     expect(fromFailure({ code: 'COUNTER_OVERFLOW', value: 2n ** 63n - 1n }).message).toBe(
       '9223372036854775807 plus the amount does not fit in 64 bits',
@@ -136,7 +136,7 @@ describe('a refusal of the state machine', () => {
   });
 });
 
-it('an error of a node has the same message at the caller', () => {
+it('an error from a node keeps its code, message, outcome and details at the client', () => {
   const { code, message, outcome, details } = SERVER_MESSAGES.failed;
   expect(fromFailedMessage(SERVER_MESSAGES.failed)).toMatchObject({ code, message, outcome, details });
 });

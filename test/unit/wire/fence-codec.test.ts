@@ -38,7 +38,7 @@ test.each<[string, PutOperation, string]>([
     { ...TICKET, fence: { line: bytes(''), token: 1 } },
     'INVALID_ARGUMENT: a key cannot be empty',
   ],
-])('a ticket %s is accepted or refused before the log', (_, ticket, expected) => {
+])('a put of a lock ticket %s gets the expected validation result', (_, ticket, expected) => {
   expect(told(ticket)).toBe(expected);
 });
 

@@ -52,11 +52,11 @@ describe('a frame', () => {
   const others = [null, true, false, [], [[], [1, [2]]]];
   const values: readonly Wire[] = [...integers, ...safest, ...bigints, ...strings, ...lists, ...others];
 
-  it.each(values.map((value) => [describeWire(value), value] as const))('contains %s', (_, value) => {
+  it.each(values.map((value) => [describeWire(value), value] as const))('round-trips %s', (_, value) => {
     expect(unpackFrame(packFrame([value]), LIMITS)).toEqual({ ok: true, value: [value] });
   });
 
-  it.each([0, 1, 255, 256, 65_535, 65_536, 3_000_000])('contains %d bytes as a view of itself', (length) => {
+  it.each([0, 1, 255, 256, 65_535, 65_536, 3_000_000])('returns %d bytes without a copy', (length) => {
     const frame = packFrame([new Uint8Array(length).fill(7)]);
     const unpacked = unpackFrame(frame, LIMITS);
     const [bytes] = unpacked.ok ? unpacked.value : [];

@@ -35,7 +35,7 @@ describe('the bytes of version 1', () => {
     expect(plainBytes(decodeEnvelope(data))).toEqual({ clusterTimeMs: 2 ** 41, requests });
   });
 
-  it('exist for exactly the current formats', () => {
+  it('are recorded for every current format, and for no other', () => {
     expect(Object.keys(GOLDEN).toSorted()).toEqual(
       ['envelope', ...formats.map(({ title }) => title)].toSorted(),
     );

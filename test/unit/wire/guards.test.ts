@@ -126,13 +126,13 @@ function isTaken(client: string): boolean {
   return decodeClientFrame(encodeClientMessages([{ ...CLIENT_MESSAGES.hello, client }]), LIMITS).ok;
 }
 
-describe('a session', () => {
+describe('a session id', () => {
   it.each([
     [-(2n ** 63n), true],
     [2n ** 63n - 1n, true],
     [2n ** 63n, false],
     [2n ** 64n - 1n, false],
-  ])('%d is one of 64 bits with a sign: %s', (session, taken) => {
+  ])('must be a signed 64-bit integer, so %d is accepted: %s', (session, taken) => {
     const frame = packFrame([[1, 1, 0, session, 0, new Uint8Array(0)]]);
     expect(decodeClientFrame(frame, LIMITS).ok).toBe(taken);
   });
@@ -175,7 +175,7 @@ describe('lists of pairs that represent fields', () => {
     [[[1, 'five']], false],
     [[[1]], false],
     [[[1, 5, 5]], false],
-  ])('details %j: %s', (details, taken) => {
+  ])('the error details %j are accepted: %s', (details, taken) => {
     expect(takesDetails(details)).toBe(taken);
   });
 
@@ -203,7 +203,7 @@ describe('lists of pairs that represent fields', () => {
       false,
     ],
     [[['__proto__', '1']], true],
-  ])('settings %j: %s', (settings, taken) => {
+  ])('the settings %j are accepted: %s', (settings, taken) => {
     expect(takesSettings(settings)).toBe(taken);
   });
 });
@@ -215,7 +215,7 @@ it.each([
   ['a'.repeat(33), false],
   ['A'.repeat(32), false],
   [`${'a'.repeat(32)}\n`, false],
-])('the id of a cluster is 32 hex digits, so that "%s" is one: %s', (clusterId, taken) => {
+])('a cluster id must be 32 lowercase hex digits, so "%s" is accepted: %s', (clusterId, taken) => {
   expect(decodePeerFrame(packFrame([[12, [clusterId, 'orders', []]]]), LIMITS).ok).toBe(taken);
 });
 

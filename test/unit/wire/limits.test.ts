@@ -60,10 +60,10 @@ describe.each([
   });
 });
 
-describe('the largest requests that a client may send at once', () => {
+describe('the frame size limits', () => {
   const limits = { frameBytesMax: clientFrameBytesMax(DEFAULT_LIMITS.requestBytesMax) };
 
-  it('fit in a frame with the maximum number of small writes', () => {
+  it('allow a client to send the maximum number of concurrent small writes in one frame', () => {
     const operation = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
     const writes = Array.from({ length: DEFAULT_LIMITS.inFlightPerConnectionMax }, (_, id) => ({
       ...CLIENT_MESSAGES.write,
@@ -73,7 +73,7 @@ describe('the largest requests that a client may send at once', () => {
     expect(decodeClientFrame(encodeClientMessages(writes), limits).ok).toBe(true);
   });
 
-  it('fit in a frame with ten times as many keys as the largest page has records', () => {
+  it('allow a client to send ten reads of 10,000 keys each in one frame', () => {
     const keys = Array.from({ length: 10_000 }, () => Uint8Array.of(1));
     const read = { ...CLIENT_MESSAGES.read, query: { type: 'get', keys } } as const;
     const reads = Array.from({ length: 10 }, () => read);
@@ -81,7 +81,7 @@ describe('the largest requests that a client may send at once', () => {
     expect(decodeClientFrame(encodeClientMessages(reads), limits).ok).toBe(true);
   });
 
-  it('are answered with a page of the largest values that fits in a frame of the client', () => {
+  it('allow a node to send a page with two values of 8 MiB in one frame', () => {
     const record = { key, createRevision: 2, modRevision: 3, version: 1, lease: 0n };
     const records = Array.from({ length: 2 }, () => ({ ...record, value: new Uint8Array(8 * MIB) }));
     const frame = encodeServerMessages([

@@ -40,7 +40,7 @@ describe('an operation', () => {
       'INVALID_ARGUMENT: compact needs a revision (1 to 2^53 - 1) and no flags or conditions',
     ],
     ['the smallest amount', increment(-(2n ** 63n)), 'ok'],
-  ])('with %s is checked where it arrives', (_, operation, verdict) => {
+  ])('with %s gets the expected result from the decoder', (_, operation, verdict) => {
     const decoded = decodeOperation(encodeOperation(operation), LIMITS);
     expect(decoded.ok ? 'ok' : `${decoded.code}: ${decoded.message}`).toBe(verdict);
   });
@@ -126,7 +126,7 @@ describe('an operation', () => {
     ['a lease', -5n, 4, 'fffffffffffffffb'],
     ['the lease to be kept', 'keep', 8, ''],
     ['no lease, as 0', 0n, 0, ''],
-  ] as const)('says %s behind the value', (_, lease, flags, behind) => {
+  ] as const)('encodes %s in its flags and after its value', (_, lease, flags, behind) => {
     const plain = put(1, 2);
     if (plain.type !== 'put') throw new Error('not a put');
     const bytes = encodeOperation({ ...plain, lease });
@@ -137,7 +137,7 @@ describe('an operation', () => {
     if (decoded.ok && lease === 0n) expect('lease' in decoded.value).toBe(false);
   });
 
-  it('can contain that the value is kept, instead of a value', () => {
+  it('can be a put that keeps the current value, which is encoded as a flag', () => {
     const plain = put(1, 0);
     if (plain.type !== 'put') throw new Error('not a put');
     const bytes = encodeOperation({ ...plain, value: 'keep' });

@@ -68,7 +68,7 @@ function bytesOf(hex: string): Uint8Array {
 }
 
 describe('the rows of a snapshot', () => {
-  it('have unchanged bytes', () => {
+  it('are encoded as exactly the recorded bytes', () => {
     for (const [row, hex] of GOLDEN) {
       expect(Buffer.from(stateStream([row])).toString('hex')).toBe(hex.replaceAll(' ', ''));
     }
@@ -84,7 +84,7 @@ describe('the rows of a snapshot', () => {
     }
   });
 
-  it('are complete after a whole row, and nowhere else', () => {
+  it('are reported as complete only when the stream ends at the end of a row', () => {
     const stream = bytesOf(SCALARS + GOLDEN[1]?.[1]);
     const reader = new StateRowReader();
     const done: number[] = [];
@@ -103,7 +103,7 @@ describe('the rows of a snapshot', () => {
     expect(put.value.buffer).toBe(stream.buffer);
   });
 
-  it('need no memory for announced data that has not arrived', () => {
+  it('allocate no memory for a declared row length before the data arrives', () => {
     const { arrayBuffers } = process.memoryUsage();
     const readers = Array.from({ length: 20 }, () => {
       const reader = new StateRowReader();
@@ -115,7 +115,7 @@ describe('the rows of a snapshot', () => {
   });
 });
 
-it('a row that could not be read again is not written', () => {
+it('writing a row that is too large to be read back throws', () => {
   const put: StateRow = { ...ROWS.put, value: new Uint8Array(32 << 20) };
   expect(() => stateStream([put])).toThrow('a row of 33554456 bytes in a snapshot');
 });

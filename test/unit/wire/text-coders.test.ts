@@ -39,7 +39,7 @@ test('without the text functions of the platform, text is encoded as the same by
   );
 });
 
-test('without them, the same bytes are refused as invalid UTF-8', () => {
+test('the fallback decoder refuses the same invalid UTF-8 as the decoder of the platform', () => {
   const byte = fc.constantFrom(0x41, 0x80, 0xa9, 0xbf, 0xc0, 0xc3, 0xe0, 0xe2, 0xed, 0xef, 0xf0, 0xf4, 0xf8);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4 }), fc.array(byte, { maxLength: 5 }), (some, others) => {
@@ -52,7 +52,7 @@ test('without them, the same bytes are refused as invalid UTF-8', () => {
   );
 });
 
-test('only the invalid bytes are replaced', () => {
+test('the lenient fallback decoder replaces only the invalid bytes with U+FFFD', () => {
   const bytes = Uint8Array.from([0x61, 0xe9, 0x62, 0xc3, 0xa9, 0x80]);
   expect(plain.lenientDecoder.decode(bytes)).toBe('a\uFFFDbé\uFFFD');
 });

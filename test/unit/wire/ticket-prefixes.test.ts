@@ -11,12 +11,12 @@ test("the keys of a lock's tickets consist of its name and their numbers", () =>
   expect(text(lineOf('election', 'ä'))).toBe('~election/ä#');
 });
 
-test('no line is the prefix of another one, whatever their names are', () => {
+test('the key prefix of one lock is never a prefix of that of another lock, whatever their names are', () => {
   const names = ['a', 'a/b', 'a#', 'a#b', 'a%23', 'a%', 'a%25', 'a/', '/', '#', 'a#0000000000000042'];
   const lines = names.map((name) => text(lineOf('lock', name)));
   for (const line of lines) expect(lines.filter((other) => other.startsWith(line))).toEqual([line]);
 });
 
-test.each(['', '\udc80'])('a name %j has no line', (name) => {
+test.each(['', '\udc80'])('the lock name %j is refused', (name) => {
   expect(() => lineOf('lock', name)).toThrow('the name of a lock must be a non-empty string');
 });

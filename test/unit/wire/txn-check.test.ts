@@ -63,7 +63,7 @@ describe('a transaction', () => {
     ['the same key in both branches of a nested one', txn([txn([set('a')], [set('a')])]), null],
     ['one key twice in a nested one', txn([txn([set('a'), set('a')])]), 'do[0].do[1]'],
     ['a key read and put', txn([get('a'), set('a'), get('a')]), null],
-  ])('with %s is checked before the log', (_what, subject, at) => {
+  ])('with %s is refused only if it writes a key twice', (_what, subject, at) => {
     const flaw = checkTxn(subject);
     expect(flaw?.code).toBe(at === null ? undefined : 'DUPLICATE_KEY');
     expect(flaw?.message.split(' ')[0]).toBe(at ?? undefined);
@@ -98,7 +98,7 @@ describe('a transaction', () => {
     });
   });
 
-  it('above these limits gets an error with the excess, and one far above them is not even decoded', () => {
+  it('with far too many operations is refused by the decoder, and one moderately above the limit is still decoded', () => {
     const limits = { keyBytesMax: 10, valueBytesMax: 10 };
     const decode = (count: number) => {
       const inner = txn(Array.from({ length: 100 }, () => get()));
@@ -108,7 +108,7 @@ describe('a transaction', () => {
     expect(decode(11)).toMatchObject({ ok: false, code: 'TOO_MANY_OPERATIONS' });
   });
 
-  it('is a query exactly if no branch writes, including nested ones', () => {
+  it('is read-only exactly if no branch writes, including nested ones', () => {
     const past: TxnStep = { type: 'past', revision: 1, read: { type: 'get', keys: [] } };
     expect(isReadOnly(txn([get('a'), past, txn([get('b')])], [get('c')]))).toBe(true);
     expect(isReadOnly(txn([], [set('a')]))).toBe(false);

@@ -26,7 +26,7 @@ test('an audit with the same seed has the same history', async () => {
   expect(await auditSessions(options)).toEqual(await auditSessions(options));
 });
 
-test('an audit is refused if its faults had no effect', async () => {
+test('an audit fails if its faults affected no call, because such a run proves nothing', async () => {
   const calm = { seed: FIXED, nodes: 3, increments: 20, lostPercent: 0 };
   await expect(auditSessions(calm)).rejects.toThrow('a fault affected no call, so this run proves nothing');
 });

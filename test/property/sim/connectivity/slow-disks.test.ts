@@ -55,7 +55,7 @@ async function expectToStay(cluster: LinkedCluster, tell: (broken: string) => st
   expect(cluster.nowMs - last, tell('clients are not served any more')).toBeLessThan(4 * eMs(OVERLOADED));
 }
 
-describe.each([3, 5])('%i nodes have a stable leader within 4 E', { timeout: 240_000 }, (size) => {
+describe.each([3, 5])('%i nodes get a stable leader in 4 election timeouts', { timeout: 240_000 }, (size) => {
   test('when each sync takes 250 to 450 ms', async () => {
     for (const seed of [1, 2]) await expectStableLeaders(seed, size, LOADED, () => LOADED);
   });

@@ -91,7 +91,7 @@ function graphsOfThree(): readonly Links[] {
 /** The tests take ten seconds on an idle machine, and many times that on a busy one. */
 const LONG = { timeout: 240_000 };
 
-describe('complete nodes have one stable leader and serve clients within four E', LONG, () => {
+describe('a cluster has one stable leader and serves clients within four election timeouts', LONG, () => {
   test('in every graph of three nodes in which two are connected in both directions', async () => {
     const graphs = graphsOfThree();
     expect(graphs).toHaveLength(21);

@@ -169,7 +169,7 @@ describe('every single flipped bit of a snapshot', () => {
     }
   });
 
-  it('in both manifests makes the log unusable, because its beginning is missing, and it is refused', async () => {
+  it('in both manifests makes opening fail with RECOVERING, because the start of the log is missing', async () => {
     const { image, ids } = await directoryWithSnapshots();
     for (const id of ids) image.flipFileBit(`snapshots/${id}.manifest`, 99);
     expect(await outcome(image, null)).toBe('RECOVERING');

@@ -91,7 +91,7 @@ describe('damage to a closed directory', () => {
     }
   });
 
-  it('can remove undetected only the part of the tail that is above the watermark', async () => {
+  it('goes undetected only if the lost writes are the newest ones, which the watermark does not cover yet', async () => {
     const single = fc.record({ cut: fc.constant(0), sizes: fc.constant([7]), newTerm: fc.constant(false) });
     const steps = fc.oneof(anySteps, fc.array(single, { minLength: 8, maxLength: 20 }));
     await fc.assert(
@@ -107,7 +107,7 @@ describe('damage to a closed directory', () => {
     );
   });
 
-  it('is detected if one more batch than that is lost, whatever the watermark contains', async () => {
+  it('is detected if it removes one more batch than the watermark may lag behind the log', async () => {
     const small = fc.record({ cut: fc.constant(0), sizes: fc.constant([7]), newTerm: fc.constant(false) });
     const steps = fc.array(fc.oneof({ weight: 3, arbitrary: small }, anyStep), {
       minLength: 10,
@@ -125,7 +125,7 @@ describe('damage to a closed directory', () => {
     );
   });
 
-  it('is detected on opening if a rewrite of the same entries was lost and other writes follow it', async () => {
+  it('is detected on opening if a write that replaced entries was lost and later writes were kept', async () => {
     const life = await livedThrough(1, [
       { cut: 0, sizes: [1, 2], newTerm: true },
       { cut: 0, sizes: [3, 4], newTerm: false },
@@ -176,7 +176,7 @@ describe('damage to a closed directory', () => {
     );
   });
 
-  it('by wiping leaves a new directory with another incarnation', async () => {
+  it('that wipes it completely results in an empty directory with a new incarnation', async () => {
     const life = await livedThrough(1, [{ cut: 0, sizes: [1, 2, 3], newTerm: true }]);
     const incarnation = life.identity?.incarnation;
     life.crash('power cut');

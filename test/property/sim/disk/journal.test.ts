@@ -31,7 +31,7 @@ function contents({ records, files }: DiskImage): unknown {
 }
 
 describe('the journal of a disk image', () => {
-  it('undoes any changes, and leaves the result of the others alone', () => {
+  it('can undo any subset of the changes, with the same result as if only the others had been applied', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(anyChange, fc.boolean()), { maxLength: 12 }), (script) => {
         const image = emptyImage();

@@ -31,7 +31,7 @@ async function outcome(life: StorageLife, before: string): Promise<string> {
 }
 
 test.each(['exit', 'power cut'] as const)(
-  'if a renewal is interrupted at any point by %s, the next process finds the complete old directory, or a new one that names the old one',
+  'if %s interrupts giving a directory a new incarnation, a restart finds it either unchanged or fully renewed',
   async (how: ProcessEnd) => {
     const outcomes: string[] = [];
     for (let steps = 1; outcomes.at(-1) !== 'whole'; steps += 1) {

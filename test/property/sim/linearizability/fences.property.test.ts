@@ -18,7 +18,7 @@ it('both checkers accept the decisions of the state machine about fenced writes'
   );
 });
 
-it('an unknown result of adding or removing a fence does not change the verdict about other clients', () => {
+it('a valid history is accepted even if adding or removing a fence has an unknown outcome', () => {
   fc.assert(
     fc.property(unheardFenceExecution(24), ({ history, log }) => {
       expect(judge(history, log)).toMatchObject({ verdict: 'legal', report: '' });

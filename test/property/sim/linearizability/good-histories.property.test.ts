@@ -21,7 +21,7 @@ it('both checkers accept the history of operations that were executed one after 
   );
 });
 
-it('the search accepts it also without a log', () => {
+it('the search accepts the history of sequentially executed operations without a log', () => {
   fc.assert(
     fc.property(
       fc.oneof(anyExecution(16), singleKeyExecution(40), leasedExecution(16), recordedLeaseExecution(16)),

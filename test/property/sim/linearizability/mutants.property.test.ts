@@ -53,7 +53,7 @@ describe('a legal history with one wrong change', () => {
     expect(illegal).toBeGreaterThan(RUNS / 10);
   });
 
-  it('is never accepted by the order checker if no order explains it, and both checkers agree', () => {
+  it('is rejected if no order of its calls explains it, and the two checkers never contradict each other', () => {
     fc.assert(
       fc.property(small, ({ mutant: { history, log } }) => {
         const { verdict } = judge(history, log);
@@ -64,7 +64,7 @@ describe('a legal history with one wrong change', () => {
     );
   });
 
-  it('is rejected by the order checker at any length if no other client can have caused the change', () => {
+  it('is rejected by the order checker, even if it is long, when a reply does not match the log', () => {
     const plain: readonly Mutation[] = ['contentsOfAnother', 'appliedYetFailed', 'lostFromLog', 'twiceInLog'];
     fc.assert(
       fc.property(mutants(heardExecution(60), plain), ({ mutant: { history, log } }) => {

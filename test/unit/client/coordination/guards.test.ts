@@ -39,7 +39,7 @@ test.each(Object.entries(KINDS))(
   },
 );
 
-test('a client is also notified if it waited so long that the history no longer contains its ticket', async () => {
+test('a client that got a lock after the history was compacted is still notified when its lock key is deleted', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   await using other = await connect(store.node.url);
@@ -78,7 +78,7 @@ function deleteUnder(store: StoreNode, start: string): void {
   store.apply({ type: 'delete', target, conditions: [], returnPrevious: false });
 }
 
-test('a holder whose watch was refused is notified too', async () => {
+test('a lock holder whose watch was refused is still notified when its lock key is deleted', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const { refused } = refusingOnce(store);
@@ -90,7 +90,7 @@ test('a holder whose watch was refused is notified too', async () => {
   expect(held.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
 });
 
-test('a worker without a watch detects that another one has its item', async () => {
+test('a queue worker whose watch was refused is still notified when another worker takes over its item', async () => {
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url);
   const { refused } = refusingOnce(store);

@@ -41,7 +41,7 @@ test('a lock shows its holder, the remaining time, and the waiting clients in th
   });
 });
 
-test('a lock that was taken manually without a lease has no end', async () => {
+test('a lock key that was written without a lease shows a holder and no remaining time', async () => {
   await withStore(async (db, store) => {
     store.put('~lock/jobs#0000000000000001', 'me');
     const { holder, remainingMs } = await db.lockStatus('jobs');
@@ -49,7 +49,7 @@ test('a lock that was taken manually without a lease has no end', async () => {
   });
 });
 
-test('semaphores, gates, barriers and jobs show the same in their tickets, and a page shows it only on request', async () => {
+test('semaphores, barriers and queue jobs record who holds them, and a client without a default name records none', async () => {
   await withStore(async (db, store) => {
     const semaphore = db.semaphore('exports', 1);
     await semaphore.acquire({ who: 'first' });
@@ -74,7 +74,7 @@ test('semaphores, gates, barriers and jobs show the same in their tickets, and a
   });
 });
 
-test('a candidate shows the value that it announces, and nothing else', async () => {
+test('campaign refuses the who option with INVALID_ARGUMENT', async () => {
   await withStore(async (db) => {
     const election = db.election('primary');
     const both: unknown = Reflect.apply(Reflect.get(election, 'campaign'), election, ['a', { who: 'b' }]);

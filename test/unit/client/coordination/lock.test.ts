@@ -121,7 +121,7 @@ test('a client that gives up while its lease is being granted leaves no lease be
   expect(await traces(other)).toEqual([]);
 });
 
-test('neither does a client that is closed at the same moment', async () => {
+test('a client that gives up and is closed while its lease is being granted leaves no lease behind', async () => {
   await using store = await StoreNode.start();
   await using other = await connect(store.node.url);
   const db = await connect(store.node.url);
@@ -149,7 +149,7 @@ test('a client whose time is up gets an error and leaves nothing behind', async 
   });
 });
 
-test('a request whose answer is lost takes only one place', async () => {
+test('a lock request that is repeated after a lost answer joins the queue only once', async () => {
   await withStore(async (db, store) => {
     let tickets = 0;
     store.answers = (operation) => {
@@ -183,7 +183,7 @@ test('a client that loses its lease while it waits joins the queue again at the 
   });
 });
 
-test('a client that was paused while its place was removed does not take the lock', async () => {
+test('a waiting client whose lease was revoked returns the lock only with a token that is valid', async () => {
   await withStore(async (db, store) => {
     const held = await db.lock('jobs');
     const waits = db.lock('jobs');
@@ -211,7 +211,7 @@ test('the holder is notified when the cluster has ended its lease', async () => 
   });
 });
 
-test('if the session belongs to another caller now, the lock needs another attempt and is not lost', async () => {
+test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and gets the lock', async () => {
   await using store = await StoreNode.start();
   const { write } = store.node.script;
   let attempts = 0;
@@ -231,7 +231,7 @@ test('if the session belongs to another caller now, the lock needs another attem
   expect([attempts, await db.verify(lock)]).toEqual([2, { holds: true, current: lock.token }]);
 });
 
-test('a client releases a lock that it considers lost, although the cluster still has it', async () => {
+test('release deletes the key of a lock that the client considers lost but that still exists in the cluster', async () => {
   await withStore(async (db, store) => {
     store.answers = ({ type }) => type !== 'leaseRenew';
     const lock = await db.lock('jobs', { ttlMs: 200 });

@@ -43,7 +43,7 @@ test('a semaphore admits a fixed number of clients, and the others in their orde
   });
 });
 
-test('a gate is closed while any client holds it', async () => {
+test('a barrier without a number of parties blocks its waiters as long as any client holds it', async () => {
   await withStore(async (db, store) => {
     const gate = db.barrier('migration');
     await gate.wait();
@@ -91,7 +91,7 @@ test('a client that was paused while the barrier opened, for longer than its lea
   });
 });
 
-test('a client whose time is up when the barrier opens is admitted, because the others have continued', async () => {
+test('a client that missed the opening of a barrier checks again at its timeout, and is admitted', async () => {
   await withStore(async (db, store) => {
     await using other = await connect(store.node.url);
     const late = db.barrier('start', 2).wait({ timeoutMs: 500 });
@@ -108,7 +108,7 @@ test('a client whose time is up when the barrier opens is admitted, because the 
   });
 });
 
-test('a client whose lease ended during a pause before the others arrived waits for them again', async () => {
+test('a client whose lease ends while it waits at a barrier registers again, and passes when the others arrive', async () => {
   await withStore(async (db, store) => {
     const paused = db.barrier('start', 2).wait();
     const [ticket = ''] = await standing(db, '~barrier/start#', 1);
@@ -194,7 +194,7 @@ test('workers get items in the order in which they began to wait, and the item o
   });
 });
 
-test('a worker that was paused until another one had its item takes the next one', async () => {
+test('a worker whose item is taken by another worker while it claims it gets the next item', async () => {
   await withStore(async (db, store) => {
     const queue = db.queue('mails');
     await queue.push('a');

@@ -54,7 +54,7 @@ class Node {
   }
 }
 
-describe('administrative actions', () => {
+describe('in the audit trail, administrative actions', () => {
   it('are recorded with caller, address, outcome and revision', () => {
     const node = new Node();
     node.do(APP, put('builds/1', 'x'));
@@ -64,7 +64,7 @@ describe('administrative actions', () => {
     expect(node.do(OPS, compact(9))).toMatchObject([{ outcome: 'not-applied', code: 'FUTURE_REVISION' }]);
   });
 
-  it('include fences and leases of others, but not own leases', () => {
+  it('include setting a fence and revoking a lease of another caller, but not revoking an own lease', () => {
     const node = new Node();
     const line = bytes('~lock/x#');
     const fence = node.do(OPS, { type: 'fenceSet', prefix: bytes('k/'), line });
@@ -77,7 +77,7 @@ describe('administrative actions', () => {
     expect(node.do(APP, { type: 'leaseRevoke', id: 3n })).toEqual([]);
   });
 
-  it('do not include leases that a caller without the right `all` tries to revoke', () => {
+  it('do not include a cancelled lease revocation by a caller without the right `all`', () => {
     const node = new Node();
     node.say(APP, write(1, { type: 'leaseRevoke', id: 3n }));
     node.bench.loop.turn(600);
@@ -127,7 +127,7 @@ describe('refusals', () => {
     ]);
   });
 
-  it('include leases of other callers, which do not exist for this caller', () => {
+  it('are recorded when a caller tries to revoke the lease of another caller and gets LEASE_NOT_FOUND', () => {
     const node = new Node();
     node.do(OPS, { type: 'leaseGrant', id: 1n, ttlMs: 10_000 });
     expect(node.do(APP, { type: 'leaseRevoke', id: 1n })).toMatchObject([
@@ -137,7 +137,7 @@ describe('refusals', () => {
 });
 
 describe('sessions', () => {
-  it('of other callers are refused, which is recorded', () => {
+  it('cannot be closed by another caller, and the attempt is recorded', () => {
     const node = new Node();
     node.do(APP, { type: 'sessionOpen', ttlMs: 10_000 });
     const [session] = node.bench.toClient.flatMap((message) =>
@@ -155,7 +155,7 @@ describe('writes', () => {
     expect(new Node().do(APP, put('builds/1', 'x'))).toEqual([]);
   });
 
-  it('are recorded by range, without values', () => {
+  it('are recorded without their values if they touch an audited key range', () => {
     const node = new Node(['builds/*', 'config/db']);
     const done = { audit: 'write', ...APP, outcome: 'applied' };
     expect(node.do(APP, put('builds/1', 'secret'))).toEqual([

@@ -8,7 +8,7 @@ function refusal(caller: ClientCaller, operation = 'put'): AuditRecord {
   return { audit: 'refused', caller, operation, outcome: 'not-applied', code: 'PERMISSION_DENIED' };
 }
 
-test('a caller that is refused continuously gets a few records and a summary', () => {
+test('repeated refusals of one caller produce a few audit records and one summary', () => {
   const records: AuditRecord[] = [];
   const clock = new ManualClock();
   const limit = new RefusalLimit(clock, (record) => records.push(record));
@@ -22,7 +22,7 @@ test('a caller that is refused continuously gets a few records and a summary', (
   expect(records.at(-1)).toEqual(refusal('cert:app', 'delete'));
 });
 
-test('ten thousand callers take a limited number of records', () => {
+test('refusals of ten thousand callers produce a limited number of audit records', () => {
   const records: AuditRecord[] = [];
   const limit = new RefusalLimit(new ManualClock(), (record) => records.push(record));
   for (let count = 0; count < 10_000; count += 1) limit.take(refusal(`address:${count}`));

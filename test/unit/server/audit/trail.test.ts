@@ -17,7 +17,7 @@ function unused(): void {
   expect.unreachable('records are logged at info');
 }
 
-test('without a file the trail is in the log, with every write and a limited number of refusals', async () => {
+test('without an audit file, the node log gets every write record and a limited number of refusals', async () => {
   const logged: object[] = [];
   const log = { error: unused, warn: unused, info: (data: object) => void logged.push(data), debug: unused };
   const clock = Object.assign(new ManualClock(), { endOfTurn: () => unused });

@@ -35,7 +35,7 @@ function isFree(kind: 'lock' | 'queue', name: string): boolean {
   return RULES.rightsOf('cert:app')?.refusalOf([{ right: 'write', keys }]) === null;
 }
 
-describe('a caller may do what its rules say', () => {
+describe('under access rules', () => {
   it.each([
     ['cert:app', 'read config/db'],
     ['cert:app', 'read config/*'],
@@ -47,7 +47,7 @@ describe('a caller may do what its rules say', () => {
     ['address:10.0.0.7', 'read public/*'],
     ['cert:ops', 'all'],
     ['cert:ops', 'write *'],
-  ] as const)('%s: %s', (caller, need) => {
+  ] as const)('%s may %s', (caller, need) => {
     expect(refusal(caller, need)).toBeUndefined();
   });
 
@@ -66,11 +66,11 @@ describe('a caller may do what its rules say', () => {
     expect(refusal(caller, need)).toBe(`the access rules do not allow ${caller} to ${named}`);
   });
 
-  it('is refused if one of several needs is missing', () => {
+  it('a request is refused if the caller lacks one of the rights that it needs', () => {
     expect(refusal('cert:app', 'read config/db', 'write config/db')).toContain('write config/db');
   });
 
-  it('may take the named lock, and no lock whose name only begins with that name', () => {
+  it('a caller may take the lock that a rule names, but no lock whose name only begins with that name', () => {
     expect([isFree('lock', 'nightly'), isFree('lock', 'nightly2'), isFree('lock', 'n')]).toEqual([
       true,
       false,
@@ -108,7 +108,7 @@ function digest(text: string): string {
   return AccessRules.parse(text, 'rules').digest;
 }
 
-it('identifies an IPv6 client by its network, as nodes do', () => {
+it('a rule for an IPv6 address applies to its whole /64 network', () => {
   const rules = AccessRules.parse('address:2001:db8::7 observe', 'rules');
   expect(rules.rightsOf('address:2001:db8:0:0::/64')?.refusalOf([{ right: 'observe' }])).toBeNull();
 });
@@ -123,7 +123,7 @@ it('the observe right includes the records of drills', () => {
   expect(rules.rightsOf('cert:board')?.refusalOf([needOf('read ~drill/*')])).toBeNull();
 });
 
-it('has the same digest with different comments and spaces', () => {
+it('the digest of the rules does not depend on comments and spaces', () => {
   expect(digest('cert:a read b\n')).toBe(digest('# new\n\n  cert:a   read   b # why\n'));
   expect(digest('cert:a read b')).not.toBe(digest('cert:a write b'));
 });
@@ -150,7 +150,7 @@ it.each([
     'cert:app everything',
     '1:10: "everything" is not a right; the rights are read, write, readwrite, lock, election, semaphore, barrier, queue, observe, snapshot, all',
   ],
-])('%j is refused with its position', (text, message) => {
+])('the rule text %j is refused with the position of the error', (text, message) => {
   expect(() => AccessRules.parse(text, 'rules')).toThrow(`rules:${message}`);
 });
 

@@ -57,7 +57,7 @@ test('a watch ends when its caller loses the right, and others continue', () => 
   expect(bench.loop.openRequests).toBe(0);
 });
 
-test('a forwarded write contains whether its caller has restricted rights', () => {
+test('a forwarded write tells the leader whether its caller has restricted rights', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   setRules(bench, 'token:1 readwrite *\ntoken:2 all', 0);
   bench.follow(10);

@@ -17,7 +17,7 @@ function onDemand(manifests: readonly SnapshotManifest[] = []): SnapshotsOnDeman
   return new SnapshotsOnDemand(store);
 }
 
-test('returns the newest snapshot if it is recent enough, otherwise waits for the next one that is', async () => {
+test('a backup gets the newest snapshot if it is recent enough, and otherwise waits for one that is', async () => {
   const some = onDemand([manifestAt(9)]);
   expect((await some.take(9, 'node')).manifest.id).toBe(idAt(9));
   expect(some.isWaitedFor).toBe(false);
@@ -31,7 +31,7 @@ test('returns the newest snapshot if it is recent enough, otherwise waits for th
   expect(some.isWaitedFor).toBe(false);
 });
 
-test('a snapshot that is being read is kept until it is released, and their number is limited', async () => {
+test('a snapshot is kept until its readers release it, and too many readers are refused with OVERLOADED', async () => {
   const some = onDemand([manifestAt(9)]);
   const held = await Promise.all(CALLERS.map((caller) => some.take(1, caller)));
   expect(new Set(some.inUse())).toEqual(new Set([idAt(9)]));
@@ -62,7 +62,7 @@ test('a stopping node informs the callers that are waiting for a snapshot', asyn
   expect(some.isWaitedFor).toBe(false);
 });
 
-test('a snapshot that is being read stays on disk, and the log before it does not', async () => {
+test('a snapshot that is being read stays on disk, but does not hold back log compaction', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   const makeNext = async (): Promise<void> => {

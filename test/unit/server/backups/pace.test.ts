@@ -18,7 +18,7 @@ test('a reader that is slower than the minimum rate is disconnected', async () =
   expect(unread.destroyed).toBe(true);
 });
 
-test('a faster reader gets everything, and the rate is not checked after that', async () => {
+test('a reader above the minimum rate gets all data, and the rate check then ends', async () => {
   const pieces = Readable.from(Array.from({ length: 100 }, () => PIECE));
   const read = new PassThrough();
   const paced = atLeast({ bytes: 1, everyMs: 60_000 });

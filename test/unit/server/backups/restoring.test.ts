@@ -32,7 +32,7 @@ function restore(output: string): ReturnType<typeof makeNewCluster> {
   return makeNewCluster({ backup, output, clusterName: 'orders', members: peers });
 }
 
-test('each member gets its own directory of one new cluster, with the same state and a log that begins after it', async () => {
+test('a restore creates a data directory for each member of one new cluster, all with the state of the backup', async () => {
   const { directories, genesis, start } = await restore(path.join(folder, 'new', 'cluster'));
   expect(directories).toEqual(members.map((id) => path.join(folder, 'new', 'cluster', id)));
   expect(start.revision).toBe(4 + REVISIONS_SKIPPED);
@@ -71,7 +71,7 @@ test('each member gets its own directory of one new cluster, with the same state
   expect(await readdir(path.join(folder, 'new', 'cluster'))).toEqual(members);
 });
 
-test('existing files are neither overwritten nor extended', async () => {
+test('a restore into a folder that is not empty is refused and adds nothing', async () => {
   const output = path.join(folder, 'new');
   await mkdir(path.join(output, 'n2', 'letters'), { recursive: true });
   await expect(restore(output)).rejects.toMatchObject({
@@ -81,7 +81,7 @@ test('existing files are neither overwritten nor extended', async () => {
   expect(await readdir(output)).toEqual(['n2']);
 });
 
-test('existing empty folders, such as new volumes, are used', async () => {
+test('a restore can use existing empty folders, such as new volumes', async () => {
   const output = path.join(folder, 'new');
   await mkdir(path.join(output, 'n2'), { recursive: true });
   await restore(output);

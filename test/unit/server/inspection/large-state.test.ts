@@ -60,7 +60,7 @@ test('an inspection keeps only the keys of a log and a part of a state in memory
   }
 });
 
-test('checking a backup file does not keep all its values in memory either', async () => {
+test('checking a backup file does not keep all its values in memory', async () => {
   const store = new Store(createStateMachine());
   store.run(...OPERATIONS);
   const backup = path.join(await temporaryFolder(), 'saved');

@@ -42,7 +42,7 @@ async function snapshotAt(directory: DataDirectory, index: number, term: number)
   capture.release();
 }
 
-test('a snapshot that replaced the log is used, and older log entries after its position are not', async () => {
+test('recovery from the last copy uses a snapshot that replaced the log, and ignores stale entries after it', async () => {
   const folder = await survivor();
   await change(folder, (directory) => snapshotAt(directory, LAST - 10, 2));
   const { machine, origin } = await lastCopy(folder);
@@ -50,7 +50,7 @@ test('a snapshot that replaced the log is used, and older log entries after its 
   expect(origin).toMatchObject({ last: { index: LAST - 10, term: 2 }, term: 2 });
 });
 
-test('an inspection does not show these entries either, whatever range is requested', async () => {
+test('an inspection does not replay stale log entries that follow a snapshot of a later term', async () => {
   const folder = await survivor();
   await change(folder, (directory) => snapshotAt(directory, LAST - 10, 2));
   await using place = await enterDirectory(folder);
@@ -78,7 +78,7 @@ test('a damaged snapshot is skipped and reported if the log is complete without 
   expect(passedOver).toEqual([expect.stringContaining('chunk 0')]);
 });
 
-test('a damaged log that a start has set aside is still found completely', async () => {
+test('all entries of a damaged log are still recovered after a node start has set the log aside', async () => {
   const folder = await survivor();
   await truncate(path.join(folder, 'log', 'CURRENT'), 3);
   const before = await lastCopy(folder);
@@ -100,7 +100,7 @@ test('a log without its watermark is accepted with a warning', async () => {
   expect(await readdir(folder)).not.toContain(WATERMARK_FILE);
 });
 
-test('a log that has lost entries is not accepted as the last copy, before or after a start has set it aside', async () => {
+test('a log that has lost entries is refused as the last copy, even after a node start has set it aside', async () => {
   const folder = await survivor();
   const names = await readdir(path.join(folder, 'log'));
   for (const name of names) if (name.endsWith('.log')) await truncate(path.join(folder, 'log', name), 0);

@@ -7,7 +7,7 @@ import { enterDirectory } from '../../../../src/server/inspection/data-at-rest.t
 
 vi.mock(import('node:fs/promises'), { spy: true });
 
-test('if a directory cannot be written, the error names the user that can, and does not suggest starting a node', async () => {
+test('if a data directory is not writable, the error suggests running as the user of the node or on a copy', async () => {
   const refusal = Object.assign(new Error('permission denied'), { code: 'EACCES' });
   vi.mocked(access).mockRejectedValueOnce(refusal);
   await expect(enterDirectory(tmpdir())).rejects.toMatchObject({
@@ -16,7 +16,7 @@ test('if a directory cannot be written, the error names the user that can, and d
   });
 });
 
-test('if the path is a file or another folder, the error names the folder that is expected', async () => {
+test('if the path is not a data directory, the error asks for the folder that was given to --data', async () => {
   for (const place of [import.meta.filename, import.meta.dirname]) {
     await expect(enterDirectory(place)).rejects.toMatchObject({
       code: 'DATA_DIR_UNUSABLE',
@@ -26,7 +26,7 @@ test('if the path is a file or another folder, the error names the folder that i
   }
 });
 
-test('without a temporary folder, as in a container that can only write to its volume, the error says how to set one', async () => {
+test('without a usable temporary folder, the error suggests setting TMPDIR', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-rest-'));
   await mkdir(path.join(folder, 'log'));
   await writeFile(path.join(folder, 'log', 'LOCK'), '');

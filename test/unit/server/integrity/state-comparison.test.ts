@@ -55,7 +55,7 @@ test('a node whose state differs from a majority of all voters is wrong, and lea
   expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
 });
 
-test('two equal states of five are not a majority, however few nodes have reported', () => {
+test('among five voters, a node is found wrong only when three others agree, not when two do', () => {
   const bench = new Bench([N1, N2, N3, N4, N5]);
   bench.own(7, WRONG);
   bench.hears(N2, 7, RIGHT);
@@ -88,7 +88,7 @@ test('equal states after entries of different terms are considered different', (
   expect(bench.wrong).toEqual([{ index: 7, right: [N2, N3] }]);
 });
 
-test('reports from before a broken link, or from before the own state was replaced, are ignored', () => {
+test('digests are discarded when the link to their sender breaks or when this node replaces its state', () => {
   const bench = new Bench([N1, N2, N3]);
   bench.own(7, WRONG);
   bench.hears(N2, 7, RIGHT);

@@ -39,7 +39,7 @@ test('a histogram counts all durations up to each limit, in seconds', () => {
   ]);
 });
 
-test('recent values are the last 32 ones, without those older than a minute', () => {
+test('recent latencies cover the last 32 samples, except those older than a minute', () => {
   const times = new RecentTimes();
   expect(times.status(0)).toEqual({ count: 0, medianMs: 0, slowestMs: 0 });
   times.observe(900, 0);

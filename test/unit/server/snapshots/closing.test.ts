@@ -20,7 +20,7 @@ const CASES = {
 };
 
 test.each(Object.entries(CASES))(
-  'a node closes its directory only after the chunk of a snapshot that %s has been written',
+  'a node closes its directory only after the pending chunk write of a snapshot that %s has finished',
   async (_, begin) => {
     const disk = instantDisk();
     const { fileEngine } = disk;

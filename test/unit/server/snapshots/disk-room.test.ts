@@ -16,7 +16,7 @@ describe('a full disk', () => {
     ['a chunk', (name: string) => !name.endsWith('.manifest')],
     ['the manifest', (name: string) => name.endsWith('.manifest')],
   ])(
-    'while %s of a snapshot is written removes that snapshot, and another one is created later',
+    'aborts and removes a snapshot while %s is being written, and the node creates another one later',
     async (_, at) => {
       const nodes = new SnapshotNodes();
       const node = nodes.node('n1');
@@ -60,7 +60,7 @@ describe('a full disk', () => {
   });
 });
 
-test('delays a requested backup until there is room, and not longer because of earlier pauses', async () => {
+test('a backup that is requested after a long disk shortage gets its snapshot within seconds', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1');
   node.write(20);
@@ -140,7 +140,7 @@ describe('a node that is short of disk space', () => {
     expect(node.disk.files.size).toBe(2);
   });
 
-  test('deletes an older snapshot that is being saved when that has ended and the newest one has been verified', async () => {
+  test('deletes an older snapshot only after its backup has ended and the newest snapshot has been verified', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
     node.write(10);
@@ -176,7 +176,7 @@ describe('a node that is short of disk space', () => {
     expect(node.said, 'once').toHaveLength(1);
   });
 
-  test('creates a snapshot after many deletions, although the log is too short for one', async () => {
+  test('creates a snapshot after a large deletion, although the log is too short for one to be due', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
     node.data.run(put('large', 'v'.repeat(2_000)));
@@ -195,7 +195,7 @@ describe('a node that is short of disk space', () => {
     expect(node.made[0]?.bytes).toBeLessThan(1_000);
   });
 
-  test('creates that snapshot within seconds after the deletion, however long the disk was full before', async () => {
+  test('creates a snapshot within seconds after a large deletion, however long the disk was full before', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
     node.data.run(put('large', 'v'.repeat(2_000)));
@@ -216,7 +216,7 @@ describe('a node that is short of disk space', () => {
     expect(node.made).toHaveLength(1);
   });
 
-  test('checks again at once when most of the state is deleted, however long the last measurement took', async () => {
+  test('creates a snapshot at once when most keys are deleted, however long the last size measurement took', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
     for (let key = 0; key < 2_000; key += 1) node.data.run(put(`key ${key}`, 'value'));
@@ -259,7 +259,7 @@ describe('a node that is short of disk space', () => {
     expect(node.store.manifests).toEqual([node.made[2], older]);
   });
 
-  test('with room for one snapshot replaces that one if it is damaged', async () => {
+  test('replaces a damaged snapshot even if the disk has room for only one', async () => {
     const nodes = new SnapshotNodes();
     const node = nodes.node('n1');
     node.write(10);

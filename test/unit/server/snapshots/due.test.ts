@@ -11,7 +11,7 @@ async function isMade(nodes: SnapshotNodes, node: SnapshotNode): Promise<boolean
   return node.made.length > length;
 }
 
-test('a snapshot is due when the log would take long to replay, however small it is, and the same applies to the next one', async () => {
+test('a snapshot is due each time the log since the last one would take long to replay, even if the log is small', async () => {
   const nodes = new SnapshotNodes();
   const node = nodes.node('n1', instantDisk(), Number.POSITIVE_INFINITY);
   const due: boolean[] = [];

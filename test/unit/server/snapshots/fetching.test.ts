@@ -63,9 +63,9 @@ describe('a node that has halted', () => {
   });
 });
 
-describe('an interrupted link', () => {
+describe('an interruption of a snapshot fetch', () => {
   test.each(['the link', 'the process'])(
-    'does not lose chunks that have arrived when %s returns',
+    'keeps the chunks that have arrived, and the fetch resumes when %s is back',
     async (what) => {
       const { nodes, leader, away } = await leaderAndNewcomer();
       const { chunks = [] } = leader.made[0] ?? {};
@@ -90,7 +90,7 @@ describe('an interrupted link', () => {
     },
   );
 
-  test('is detected at once while existing chunks are being read', async () => {
+  test('is noticed while stored chunks are being read, so the node can ask another peer at once', async () => {
     const { nodes, away } = await leaderAndNewcomer();
     nodes.node('n3');
     nodes.delivers = ({ type }) => {
@@ -105,7 +105,7 @@ describe('an interrupted link', () => {
     expect(nodes.sent.at(-1)).toMatchObject({ to: 'n3', message: { type: 'snapshotWanted' } });
   });
 
-  test('only delays the fetch if the first chunk is being written', async () => {
+  test('during the write of the first chunk causes no concurrent write, and the fetch completes', async () => {
     const { nodes, away } = await leaderAndNewcomer();
     away.lacks('n1');
     const { fileEngine } = away.disk;
@@ -130,8 +130,8 @@ describe('an interrupted link', () => {
   });
 });
 
-describe('a peer that requests a missing part', () => {
-  test('is told that it does not exist, without further effects', async () => {
+describe('a peer that requests a nonexistent part of a snapshot', () => {
+  test('is told that the part does not exist, and the sender keeps running', async () => {
     const { nodes, leader } = await leaderAndNewcomer();
     const id = leader.made[0]?.id ?? '';
     leader.snapshots.receive(nodeId('n2'), [{ type: 'snapshotWanted', begun: [], least: 0 }]);
@@ -142,8 +142,8 @@ describe('a peer that requests a missing part', () => {
   });
 });
 
-describe('a snapshot with another state than its manifest says', () => {
-  test('is tried at increasing intervals, and the log says when', async () => {
+describe('a fetched snapshot whose digest does not match its manifest', () => {
+  test('is retried at increasing intervals, and the time of each next attempt is logged', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     const [manifest] = leader.made;
     if (manifest === undefined) expect.unreachable('one was made');
@@ -162,7 +162,7 @@ describe('a snapshot with another state than its manifest says', () => {
   });
 });
 
-test('after a snapshot with another state than its manifest says, the next one is fetched', async () => {
+test('after a snapshot fails its digest check, the node fetches and installs the next one', async () => {
   const { nodes, leader, away } = await leaderAndNewcomer();
   leader.store.manifests.map((each) => Object.assign(each, { digest: 'f'.repeat(32) }));
   away.lacks('n1');
@@ -175,8 +175,8 @@ test('after a snapshot with another state than its manifest says, the next one i
   expect(away.installed[0]?.last.index).toBe(40);
 });
 
-describe('while the state of a node is in doubt', () => {
-  test('no other node gets it or the rest of it, and it cannot be saved', async () => {
+describe('while the state digest of a node is disputed', () => {
+  test('the node stops sending its snapshot to peers and refuses backups', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     away.lacks('n1');
     await nodes.until(() => nodes.count('part', 'n1') > 5);
@@ -195,7 +195,7 @@ describe('while the state of a node is in doubt', () => {
     await nodes.until(() => away.installed.length > 0);
   });
 
-  test('others get the newest snapshot from before, which is kept that long', async () => {
+  test('the node keeps and sends the newest snapshot from before the dispute', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     leader.isInDoubt = true;
     leader.agreedIndex = 20;
@@ -230,7 +230,7 @@ describe('a leader whose newest snapshot is damaged', () => {
 });
 
 describe('a node that receives a snapshot', () => {
-  test('continues when another node becomes the leader', async () => {
+  test('keeps fetching from the same sender when another node becomes the leader', async () => {
     const { nodes, away } = await leaderAndNewcomer();
     nodes.node('n3');
     away.lacks('n1');
@@ -243,8 +243,8 @@ describe('a node that receives a snapshot', () => {
   });
 
   test.each([
-    ['goes on with the next one, if that has a snapshot of the same entry', 0],
-    ['begins anew if it has not', 1],
+    ['resumes from a new sender that has a snapshot of the same log entry', 0],
+    ['starts over if a new sender has a snapshot of another log entry', 1],
   ])('%s', async (_title, more) => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     const next = nodes.node('n3');
@@ -310,8 +310,8 @@ describe('a snapshot that is being sent', () => {
   });
 });
 
-describe('a node keeps no snapshot of a term that is not durable on its own disk,', () => {
-  test('neither its own one', async () => {
+describe('until the term of a snapshot is durable on its own disk, a node', () => {
+  test('does not keep a snapshot that it creates itself', async () => {
     const { nodes, leader } = await leaderAndNewcomer();
     leader.term = 2;
     leader.write(1);
@@ -323,7 +323,7 @@ describe('a node keeps no snapshot of a term that is not durable on its own disk
     expect(leader.made[1]?.term).toBe(2);
   });
 
-  test('nor one that it fetched', async () => {
+  test('does not keep or install a snapshot that it fetches', async () => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     leader.term = 2;
     leader.durableTerm = 2;

@@ -44,7 +44,7 @@ test('if the disk has damaged a snapshot, it is fetched again, and the node keep
   expect(node.interruptions).toBe(2);
 });
 
-test('the state of a snapshot is not used for a log of the same length with other entries', async () => {
+test('a node whose log conflicts with a fetched snapshot uses the snapshot only once it has discarded that log', async () => {
   const behind = await nodeFarBehind(damagingDisk());
   const { node } = behind;
   const [from, to] = [memberNamed('n2'), memberNamed('n1')];
@@ -94,7 +94,7 @@ test('a node that continues from a snapshot deletes the one before it', async ()
   expect(files.map((name) => name.slice(0, 13))).toEqual(['snapshots/40-', 'snapshots/40-']);
 });
 
-test('a node whose log turns out to be damaged when it installs a snapshot has lost its data, as after a restart', async () => {
+test('a node that finds its log damaged while installing a snapshot reports data loss and does not crash', async () => {
   const disk = instantDisk();
   const behind = await nodeFarBehind(disk);
   const { node } = behind;

@@ -5,10 +5,10 @@ import { leaderAndNewcomer } from './snapshot-nodes.ts';
 
 const N1 = nodeId('n1');
 
-describe('a snapshot', () => {
+describe('a partly fetched snapshot', () => {
   test.each([
-    ['whose sender went away', true],
-    ['whose sender began anew, and answers nothing that it was asked before,', false],
+    ['whose sender disconnected', true],
+    ['whose sender restarted and no longer answers', false],
   ])('%s is removed completely when its entries have arrived through the log', async (_, breaks) => {
     const { nodes, leader, away } = await leaderAndNewcomer();
     away.lacks('n1');

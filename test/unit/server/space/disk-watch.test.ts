@@ -65,15 +65,15 @@ async function watched(freeBytes: number): Promise<Watched> {
 const SHORT = { type: 'space', of: 'disk', isShort: true };
 const AMPLE = { type: 'space', of: 'disk', isShort: false };
 
-describe('a disk is checked once a second', () => {
-  test('without a message while it has enough space', async () => {
+describe('the check of free disk space', () => {
+  test('runs once a second and reports nothing while there is enough space', async () => {
     const one = await watched(RESERVE);
     one.clock.advance(10 * LOOK_EVERY_MS);
     expect(one.looks).toBe(11);
     expect([one.posted, one.said, one.failures]).toEqual([[], [], []]);
   });
 
-  test('and never again if its free space is unknown or no reserve is configured', async () => {
+  test('is not repeated if the free space is unknown or no reserve is configured', async () => {
     const silent = new Watched(null);
     const careless = new Watched(0, 0);
     expect([await silent.begin(), await careless.begin()]).toEqual([true, true]);
@@ -81,7 +81,7 @@ describe('a disk is checked once a second', () => {
     expect([silent.looks, careless.looks]).toEqual([1, 0]);
   });
 
-  test('until the node ends', async () => {
+  test('leaves no timer behind when it is stopped', async () => {
     const one = await watched(RESERVE);
     one.watch.stop();
     expect(one.clock.pending).toBe(0);
@@ -89,7 +89,7 @@ describe('a disk is checked once a second', () => {
 });
 
 describe('a node that is short of disk space', () => {
-  test('reports that after each check, and its end once, when the free space is a quarter above the reserve', async () => {
+  test('reports the shortage after each check, and reports recovery once at 1.25 times the reserve', async () => {
     const one = await watched(RESERVE);
     one.lookAt(RESERVE - 1, RESERVE, 1.25 * RESERVE - 1, 1.25 * RESERVE, RESERVE, RESERVE);
     expect(one.posted).toEqual([SHORT, SHORT, SHORT, AMPLE]);
@@ -99,7 +99,7 @@ describe('a node that is short of disk space', () => {
     ]);
   });
 
-  test('remains in that state while the free space is unknown', async () => {
+  test('still counts as short of space while the free space is unknown', async () => {
     const one = await watched(RESERVE);
     one.lookAt(RESERVE / 2, null, null);
     expect(one.watch.freeBytes).toBe(RESERVE / 2);
@@ -123,7 +123,7 @@ describe('a node that is short of disk space', () => {
 describe('a node whose disk is nearly full', () => {
   const nearly = RESERVE / 8 - 1;
 
-  test('ends after three checks if the others can continue without it', async () => {
+  test('exits after three checks in a row if the other nodes can continue without it', async () => {
     const one = await watched(RESERVE);
     one.lookAt(nearly, nearly, RESERVE / 8, nearly, nearly);
     expect(one.failures).toEqual([]);
@@ -133,14 +133,14 @@ describe('a node whose disk is nearly full', () => {
     expect(one.failures[0]?.details.hint).toContain('waits for 16 MiB');
   });
 
-  test('continues to run if they cannot', async () => {
+  test('keeps running if the other nodes cannot continue without it', async () => {
     const one = await watched(RESERVE);
     one.othersSuffice = false;
     one.lookAt(nearly, nearly, nearly, 0, 0);
     expect(one.failures).toEqual([]);
   });
 
-  test('does not start until there is a quarter of the reserve, and then starts by itself', async () => {
+  test('waits to start until a quarter of the disk reserve is free, and then starts by itself', async () => {
     const one = new Watched(RESERVE / 4 - 1);
     expect(await one.begin()).toBe(false);
     expect(one.watch.waitingFor).toBe('16 MiB of free disk space');

@@ -13,7 +13,7 @@ function freeUnder(folder: string): Promise<number | null> {
   });
 }
 
-test('the free space of a folder is that of its disk for this user, also if the folder does not exist yet', async () => {
+test('the free space of a folder is what its disk offers this user, even if the folder does not exist yet', async () => {
   const { bavail, bsize } = await statfs(tmpdir());
   for (const folder of [tmpdir(), path.join(tmpdir(), 'not', 'made', 'yet')]) {
     const free = await freeUnder(folder);
@@ -21,6 +21,6 @@ test('the free space of a folder is that of its disk for this user, also if the 
   }
 });
 
-test('the free space below a file is unknown', async () => {
+test('the free space is unknown for a path that leads through a file', async () => {
   expect(await freeUnder('/dev/null/data')).toBeNull();
 });

@@ -81,7 +81,7 @@ test('no garbage collection is requested while the heap is not nearly full', () 
   expect(node.heap.survived().collections).toBe(0);
 });
 
-test('memory in use after a collection makes a node short of memory, and deletions end that', () => {
+test('a node is short of memory while its live heap is nearly full, and recovers below a lower threshold', () => {
   const node = new Watched();
   node.heap.liveBytes = 800;
   node.look(3);
@@ -112,7 +112,7 @@ test('a heap that is close to the threshold is found to be full within 50 ms', (
   expect(node.posted).toEqual([SHORT]);
 });
 
-test('a stopped watch checks nothing more', () => {
+test('a stopped heap monitor leaves no timer behind', () => {
   const node = new Watched();
   node.watch.stop();
   expect(node.clock.pending).toBe(0);

@@ -5,15 +5,15 @@ const MIB = 1_024 * 1_024;
 const RESERVE = 256 * MIB;
 
 test.each([
-  ['half of the reserve stays free', 0, 200, 72],
-  ['nothing below that for a snapshot that frees nothing', 0, 115, 0],
-  ['one that frees more than it takes leaves an eighth of the reserve', 900, 115, 83],
-  ['one that frees little takes no more than that', 10, 115, 10],
-  ['one that frees more than it takes is made on a disk that is nearly full', 900, 20, 10],
-])('room for a snapshot: %s', (_, freesMib, leftMib, roomMib) => {
+  ['must leave half of the disk reserve free', 0, 200, 72],
+  ['that frees nothing gets no room if less than half of the reserve is free', 0, 115, 0],
+  ['that frees more than it uses must leave an eighth of the reserve free', 900, 115, 83],
+  ['that frees little may use only as much as it frees when space is short', 10, 115, 10],
+  ['that frees more than it uses may take half of the free space of a nearly full disk', 900, 20, 10],
+])('a snapshot %s', (_, freesMib, leftMib, roomMib) => {
   expect(snapshotRoom(freesMib * MIB, leftMib * MIB, RESERVE)).toBe(roomMib * MIB);
 });
 
-test('if the host does not know the free space, there is room', () => {
+test('the room for a snapshot is unlimited if the free space is unknown', () => {
   expect(snapshotRoom(0, null, RESERVE)).toBe(Number.POSITIVE_INFINITY);
 });

@@ -132,7 +132,7 @@ describe('while no majority has disk space, a leader', () => {
     expect(bench.loop.space.short).toEqual(['n2']);
   });
 
-  test('counts itself', () => {
+  test('counts its own disk among those that are short of space', () => {
     const bench = leader();
     looks(bench, true, 610);
     expect(bench.loop.space.refusal).toBeNull();
@@ -141,7 +141,7 @@ describe('while no majority has disk space, a leader', () => {
   });
 });
 
-test('two of four nodes that are short of space are too many, because the others are no majority', () => {
+test('writes are refused when two of four nodes are short of space, because the other two are no majority', () => {
   const bench = new Bench([...VOTERS, 'n4']);
   for (const peer of [N2, N3]) bench.loop.step({ type: 'peerUp', peer, client: '' }, 10);
   says(bench, N2, true, 10);
@@ -182,7 +182,7 @@ describe('a shortage of disk space', () => {
     expect(bench.loop.space.short).toEqual(['n2']);
   });
 
-  test('includes a disconnected node after a while, so that the last healthy disk does not fill up', () => {
+  test('is assumed for a long disconnected node if another node is short, so that writes are refused', () => {
     const bench = leader();
     says(bench, N2, true, 610);
     bench.loop.step({ type: 'peerDown', peer: N3, closed: true }, 700);
@@ -193,7 +193,7 @@ describe('a shortage of disk space', () => {
     expect(refusals).toEqual([null, null, expect.stringContaining('(short: n2, not connected: n3)')]);
   });
 
-  test('does not matter for a disconnected node while no other one is short of space', () => {
+  test('is not assumed for a disconnected node while no other node is short of space', () => {
     const bench = leader();
     bench.loop.step({ type: 'peerDown', peer: N3, closed: true }, 700);
     bench.settle(700 + 2 * GONE_AFTER_MS);
@@ -214,7 +214,7 @@ function offersWhileShort(bench: Bench, fromMs: number, untilMs: number): number
 }
 
 describe('a leader that is short of space itself', () => {
-  test('hands over to a node that is not, and tries again if that one did not take over', () => {
+  test('hands over leadership to a node with enough space, and tries again if that node does not take over', () => {
     const bench = leader();
     const once = offersWhileShort(bench, 610, 610 + HAND_OVER_EVERY_MS - HEARTBEAT_MS);
     // One attempt is repeated with each heartbeat for an election timeout.
@@ -223,7 +223,7 @@ describe('a leader that is short of space itself', () => {
     expect(offersWhileShort(bench, 610 + HAND_OVER_EVERY_MS, 710 + HAND_OVER_EVERY_MS)).toBeGreaterThan(once);
   });
 
-  test('remains the leader if the others are not better', () => {
+  test('remains the leader if the other nodes are short of space too', () => {
     const bench = fullLeader();
     expect(offersWhileShort(bench, 620, 2_620)).toBe(0);
   });
@@ -233,7 +233,7 @@ describe('a leader that is short of space itself', () => {
     expect(bench.raft.status()).toMatchObject({ role: 'leader', transferTarget: N3 });
   });
 
-  test('keeps its clients until it has handed over when it is stopped in the meantime', () => {
+  test('keeps its clients until the handover is complete if it is stopped during a handover', () => {
     const bench = shortLeaderOfFive();
     bench.loop.step({ type: 'stop' }, 620);
     bench.settle(620);
@@ -242,7 +242,7 @@ describe('a leader that is short of space itself', () => {
   });
 });
 
-test('a node is not needed if the connected nodes with enough space are a majority', () => {
+test('the cluster can do without a node only if the other connected nodes with enough space are a majority', () => {
   const bench = leader();
   expect(bench.loop.space.othersSuffice).toBe(true);
   says(bench, N3, true, 610);
@@ -254,7 +254,7 @@ test('a node is not needed if the connected nodes with enough space are a majori
 });
 
 describe('a shortage of memory', () => {
-  test('has the same effect as one of disk space, and the refusal names it', () => {
+  test('makes the leader refuse writes as a disk shortage does, and the refusal mentions memory', () => {
     const bench = leader();
     bench.hear({ type: 'space', of: 'memory', isShort: true }, 611, N2);
     bench.hear({ type: 'space', of: 'disk', isShort: true }, 611, N2);

@@ -47,7 +47,7 @@ function settled(bench: Bench, ...operations: readonly Operation[]): void {
   while (bench.settle(600) <= 600);
 }
 
-it('a watch gets changes that were compacted before its turn', () => {
+it('a watch gets all events of a large deletion even if a compaction follows before they are sent', () => {
   const bench = new Bench(['n1']);
   bench.settle(600);
   const puts = Array.from({ length: 4_000 }, (_, at) => put(`key ${at}`, ''));
@@ -68,7 +68,7 @@ it('a watch gets changes that were compacted before its turn', () => {
   expect(heard).toHaveLength(puts.length);
 });
 
-it('a node without a leader ends its watches when reads are refused, and wakes up for that', () => {
+it('a node that stays without a leader ends its watches with NO_QUORUM on its own timer', () => {
   const bench = new Bench(['n1', 'n2', 'n3']);
   bench.follow(10);
   bench.say(watch, 10);
@@ -79,7 +79,7 @@ it('a node without a leader ends its watches when reads are refused, and wakes u
   expect(toldTo(9, bench)).toHaveLength(3);
 });
 
-it('watches and requests share their numbers: a repeated number closes the connection', () => {
+it('a request that reuses the id of an open watch closes the connection', () => {
   const bench = new Bench(['n1']);
   bench.settle(600);
   bench.say(watch, 600);

@@ -66,7 +66,7 @@ test.each([
   ['deletes', ''],
   ['all', 'z'],
 ] as const)(
-  'of a large revision a piece is looked at a time, for who wants %s from "%s" on',
+  'one read examines a limited part of a large revision, for the filter %s and keys from "%s"',
   (filter, start) => {
     const bench = filled(KEYS);
     bench.run(txn(put('a', ''), remove(between('k', 'l'))));
@@ -91,7 +91,7 @@ test.each([
 /** A number of deletions that takes more than one turn and less than two. */
 const MANY = COST_PER_TURN + 2 * LOOKS_PER_PIECE;
 
-test('a large revision is read in parts, once for all followers, which then get later changes', () => {
+test('a large revision is read in parts, once for all watches that are up to date, which then get later changes', () => {
   const bench = filled(MANY);
   const from = bench.store.machine.revision + 1;
   for (const id of [1, 2, 3, 4, 5]) bench.watch(id, { from, range: one(`kkk1000${id}`) });
@@ -107,7 +107,7 @@ test('a large revision is read in parts, once for all followers, which then get 
   expect(bench.heard(7)).toEqual([`through ${from}`, `${from + 1}: put z=`]);
 });
 
-test('watches of single keys are served during that pass, however many there are', () => {
+test('many watches of single keys all get their events from a large deletion within a few turns', () => {
   const bench = filled(MANY);
   const from = bench.store.machine.revision + 1;
   const ids = Array.from({ length: 2 * FOLLOWED_MAX }, (_, at) => at + 1);

@@ -55,7 +55,7 @@ test('each watch gets all changes of a revision together', () => {
   expect(bench.heard(1)).toEqual(['2: put l=1, put k=2']);
 });
 
-test('history is not kept for followers that cannot be served as fast as changes are written', () => {
+test('watches that cannot be served as fast as changes are written do not hold back the removal of history', () => {
   const bench = crowd();
   const writes = 6_000;
   const end = bench.watches.told + writes;

@@ -5,8 +5,8 @@ const RANGES = 10_000;
 const text = (place: number): string => `job/${String(place).padStart(8, '0')}`;
 
 test.each([
-  ['beside each other', (item: number) => text(item * 100 + 95), text(123_456), [1_234]],
-  ['open to the last key, all but one behind the key', () => null, text(8), [0]],
+  ['adjacent ranges', (item: number) => text(item * 100 + 95), text(123_456), [1_234]],
+  ['ranges without an end, all but one starting after the key', () => null, text(8), [0]],
   ['under prefixes of many lengths', (item: number) => `${text(item * 100 + 7)}${'a'.repeat(item)}`, 'k', []],
 ])(
   'a key is compared with only a few of the ranges that do not contain it: %s',

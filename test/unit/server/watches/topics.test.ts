@@ -7,7 +7,7 @@ const HASHED_LENGTH_MAX = 16_383;
 /** The highest value that `keyBytesMax` can have. */
 const KEY_BYTES_MAX = 4_096;
 
-test('the whole name of a watched range is hashed, whatever its keys are', () => {
+test('the name of a watched range is short enough for V8 to hash all of it, even with the longest keys', () => {
   for (const byte of [0x01, 0x22, 0x61, 0xff]) {
     const key = Buffer.alloc(KEY_BYTES_MAX, byte);
     const name = topicName(textRange({ start: key, end: key }), 'deletes', false);

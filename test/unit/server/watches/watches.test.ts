@@ -19,7 +19,7 @@ describe('a watch', () => {
     expect(bench.heard(1)).toEqual(['4: put a=3', '5: delete b']);
   });
 
-  it('shares messages with watches of the same connection that get the same events, and each uses its own credit', () => {
+  it('shares a message with watches of its connection that get the same events, but uses its own credit', () => {
     const bench = new WatchBench();
     for (const id of [1, 2, 3]) bench.watch(id, { from: 2, creditBytes: id === 2 ? 1 : 1_000 });
     bench.watch(4, { from: 2 }, 2);
@@ -75,7 +75,7 @@ describe('a watch', () => {
     expect(bench.heard(1)).toEqual(['6: put a=4 was 3', '7: delete a was 4']);
   });
 
-  it('gets nothing more after it was cancelled, and its number can be used again', () => {
+  it('gets nothing more after it was cancelled, and its id can be used again', () => {
     const bench = new WatchBench();
     bench.watch(1);
     expect(bench.watches.cancel(1, 1)).toBe(true);
@@ -89,8 +89,8 @@ describe('a watch', () => {
   });
 });
 
-describe('credit', () => {
-  it('that is used up pauses its watch, which continues with more credit, and does not affect others', () => {
+describe('the flow control credit of a watch', () => {
+  it('pauses only that watch when it runs out, until the client grants more', () => {
     const bench = new WatchBench();
     bench.watch(1, { creditBytes: 1 });
     bench.watch(2);
@@ -124,7 +124,7 @@ describe('credit', () => {
   });
 });
 
-describe('requested progress', () => {
+describe('a progress notification that a client requests', () => {
   it('is sent once, when the watch has received everything', () => {
     const bench = new WatchBench();
     bench.run(put('a', '1'), put('a', '2'));
@@ -158,7 +158,7 @@ describe('a change for many watches', () => {
   });
 });
 
-describe('periodic progress', () => {
+describe('a periodic progress notification', () => {
   it('is sent to watches without events for the requested time, and never covers unsent changes', () => {
     const bench = new WatchBench();
     bench.watch(1, { range: one('a'), progressMs: 1_000 });
@@ -177,8 +177,8 @@ describe('periodic progress', () => {
   });
 });
 
-describe('periodic progress of very many watches', () => {
-  it('is sent to a thousand per turn, because a delay makes them all due at the same time from then on', () => {
+describe('a periodic progress notification for very many watches', () => {
+  it('is sent to at most a thousand watches per turn', () => {
     const bench = new WatchBench();
     for (let id = 1; id <= 2_500; id += 1) bench.watch(id, { progressMs: 1_000 }, id);
     bench.settle();
@@ -191,8 +191,8 @@ describe('periodic progress of very many watches', () => {
   });
 });
 
-describe('periodic progress of a watch without credit', () => {
-  it('is sent when it has credit and has received everything', () => {
+describe('a periodic progress notification for a watch without credit', () => {
+  it('is sent only after the watch has new credit and has received all events', () => {
     const bench = new WatchBench();
     bench.watch(1, { progressMs: 1_000, creditBytes: 1 });
     bench.settle();
@@ -212,8 +212,8 @@ describe('periodic progress of a watch without credit', () => {
   });
 });
 
-describe('removed history', () => {
-  it('refuses a watch from below the floor, and a watch from the floor gets a deletion at the floor', () => {
+describe('after history is compacted, a node', () => {
+  it('refuses a watch from below the floor, and sends a watch from the floor a deletion at that revision', () => {
     const bench = new WatchBench();
     bench.run(put('a', '1'), remove(one('a')), put('b', '2'), compact(3));
     bench.store.machine.cleanUp(100);
@@ -225,7 +225,7 @@ describe('removed history', () => {
     expect(bench.watches.count).toBe(1);
   });
 
-  it('ends a watch that still needs it, and no other', () => {
+  it('ends only the watches that still need the removed revisions', () => {
     const bench = new WatchBench();
     bench.watch(1, { creditBytes: 1 });
     bench.watch(2);

@@ -20,7 +20,7 @@ test.each([
   ['http://localhost:7430', true],
   ['http://localhost:7400', false],
   ['null', false],
-])('a page from %s may read here: %s', (origin, may) => {
+])('a browser page from %s is allowed to read from this node: %s', (origin, may) => {
   expect(pages.admits(origin)).toBe(may);
 });
 

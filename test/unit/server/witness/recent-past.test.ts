@@ -25,7 +25,7 @@ test('a caller that continues from the end of the last answer gets every event o
   expect(heard).toEqual(['a', 'b', 'c', 'd'].flatMap((each) => [each, `${each}, in the same millisecond`]));
 });
 
-test('the stored events are limited, and contain the log lines without causes and details for developers', () => {
+test('a node keeps its last 256 log lines as events, without debug lines and error objects', () => {
   const events = new NodeEvents();
   const said: string[] = [];
   const log = events.overhear({ ...silent, warn: (_, message) => void said.push(message) }, () => 7);
@@ -37,7 +37,7 @@ test('the stored events are limited, and contain the log lines without causes an
   expect(kept.at(-1)).toEqual({ atMs: 7, level: 'warn', message: 'w999', about: { peer: 'n2', each: 999 } });
 });
 
-test('the load of each second is stored by the duration of requests, and idle seconds take no space', () => {
+test('the request load is stored as one latency histogram per second, and idle seconds are omitted', () => {
   const load = new RequestLoad();
   const meters = new Meters();
   load.turn(meters, 1_000);
@@ -53,7 +53,7 @@ test('the load of each second is stored by the duration of requests, and idle se
   ]);
 });
 
-test('a restarted core counts from 0, and no total decreases', () => {
+test('the request load stays correct when a restart of the Raft core resets the counters', () => {
   const load = new RequestLoad();
   const before = new Meters();
   for (let each = 0; each < 5; each += 1) before.answered('read', 0);

@@ -28,7 +28,7 @@ async function afterPowerCut(faults: Partial<DiskFaults>): Promise<ReadonlySet<s
 }
 
 describe('a disk without faults', () => {
-  it('counts none, keeps acknowledged data, and may keep or lose other data', async () => {
+  it('reports no injected fault, and in a power cut keeps acknowledged writes and may lose a pending one', async () => {
     const found = new Set<string>();
     for (const seed of SEEDS) {
       const bench = new DiskBench(seed);
@@ -44,7 +44,7 @@ describe('a disk without faults', () => {
 });
 
 describe('a disk that reports syncs without doing them', () => {
-  it('may lose any acknowledged data in a power cut, or all except the first writes', async () => {
+  it('loses any subset of the acknowledged writes in a power cut, or only the newest ones, as configured', async () => {
     expect((await afterPowerCut({ lying: true, unsynced: 'subset' })).size).toBe(8);
     expect([...(await afterPowerCut({ lying: true, unsynced: 'prefix' }))].toSorted()).toEqual([
       '',
@@ -82,7 +82,7 @@ describe('a sync', () => {
     expect(bench.disk.injected.of('slow sync')).toBe(1);
   });
 
-  it('that hangs ends with the fault, and never for a process that has ended', async () => {
+  it('that hangs completes when the fault ends, unless its process has ended before', async () => {
     const bench = new DiskBench();
     const { engine, process } = await bench.open();
     bench.disk.setFaults({ stuck: true });
@@ -117,7 +117,7 @@ describe('LevelDB', () => {
     expect(bench.disk.injected.of('write error')).toBe(1);
   });
 
-  it('acknowledges writes again after a full disk, and loses all of them', async () => {
+  it('acknowledges writes again once a full disk has space, but loses those writes when the process ends', async () => {
     const bench = new DiskBench();
     const opened = await bench.open();
     await putEach(bench, opened, 'a');
@@ -134,7 +134,7 @@ describe('LevelDB', () => {
 });
 
 describe('a write', () => {
-  it('that is lost was acknowledged and could be read until its process ended', async () => {
+  it('that the disk loses is acknowledged and readable at first, and is gone after its process ends', async () => {
     const bench = new DiskBench();
     const opened = await bench.open();
     bench.disk.setFaults({ lostWritePercent: 100 });
@@ -157,7 +157,7 @@ describe('a write', () => {
     expect(bench.disk.injected.of('misdirected write')).toBe(1);
   });
 
-  it('to a file is divided into sectors by a power cut, and a replaced file is either old or new', async () => {
+  it('to a file can be torn at sector boundaries by a power cut, but a replaced file is either old or new', async () => {
     const seen = new Set<string>();
     const old = 'o'.repeat(4 * 512);
     const fresh = 'n'.repeat(4 * 512);

@@ -10,7 +10,7 @@ async function codeOf(attempt: Promise<unknown>): Promise<string> {
 }
 
 describe('a process on the simulated disk', () => {
-  it('gets the result of a write in an event of the kernel, after the duration of a sync', async () => {
+  it('gets the result of a write only after the simulated duration of a sync', async () => {
     const bench = new DiskBench(1, { syncMs: { minMs: 5, maxMs: 7 } });
     const { engine } = await bench.open();
     bench.put(engine, 'a');
@@ -38,7 +38,7 @@ describe('a process on the simulated disk', () => {
     expect([late, bench.heard]).toEqual([0, ['b stored']]);
   });
 
-  it('keeps other processes out while it has the log open, and no longer', async () => {
+  it('locks the log against other processes until it closes the log', async () => {
     const bench = new DiskBench();
     const { process, engine } = await bench.open();
     const second = bench.disk.attach(bench.kernel).at('/n1');
@@ -53,7 +53,7 @@ describe('a process on the simulated disk', () => {
     process.detach('exit');
   });
 
-  it('finds a log that was never created or is lost only if it requests to create it', async () => {
+  it('gets CORRUPT when it opens a lost log without createIfMissing', async () => {
     const bench = new DiskBench();
     const { process } = await bench.open();
     process.detach('exit');
@@ -63,7 +63,7 @@ describe('a process on the simulated disk', () => {
     expect(await attempt).toBe('CORRUPT');
   });
 
-  it('reads the data from the time of its call', async () => {
+  it('reads the data as it was when the read began, without writes that complete during the read', async () => {
     const bench = new DiskBench();
     const { engine } = await bench.open();
     bench.put(engine, 'a');
@@ -157,7 +157,7 @@ async function timesOfWrites(lostWritePercent: number): Promise<readonly number[
 }
 
 describe('the same seed', () => {
-  it('gives the same times, and removing a fault does not change the others', async () => {
+  it('gives the same write times in every run, with or without lost writes', async () => {
     expect(await timesOfWrites(50)).toEqual(await timesOfWrites(0));
     expect(await timesOfWrites(0)).toEqual(await timesOfWrites(0));
   });

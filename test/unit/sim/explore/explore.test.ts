@@ -36,14 +36,14 @@ describe('no order of events violates an invariant of Raft', LONG, () => {
     expect(report.committing).toBeGreaterThan(1_000);
   });
 
-  test('with messages that arrive twice, and a leader that continues', () => {
+  test('with messages that arrive twice, while a leader sends entries and a heartbeat', () => {
     const bounds = { ...NOTHING_ELSE, termMax: 1, campaigns: 1, repeats: 2, heartbeats: 1, proposals: 2 };
     const report = explore(bounds, { states: 60_000 });
     expect(report.finding).toBeNull();
     expect(report.committing).toBeGreaterThan(1_000);
   });
 
-  test('with a refusal that arrives again when its sender has the missing entries', () => {
+  test('with a rejection of entries that arrives again after the follower has received the missing entries', () => {
     const report = explore(
       { ...NOTHING_ELSE, nodes: 2, termMax: 3, campaigns: 3, repeats: 1 },
       { states: 40_000 },
@@ -52,7 +52,7 @@ describe('no order of events violates an invariant of Raft', LONG, () => {
     expect(report.committing).toBeGreaterThan(10_000);
   });
 
-  test('with voters that catch up with a node that refused them because of their log', () => {
+  test('with nodes that copy the log of a peer after that peer has refused them its vote', () => {
     const report = explore({ ...NOTHING_ELSE, termMax: 3, catchUps: 1 }, { states: 60_000 });
     expect(report.finding).toBeNull();
     expect(report.committing).toBeGreaterThan(1_000);
@@ -65,7 +65,7 @@ test('the same limits give the same report', LONG, () => {
   expect(reports[0]).toEqual(reports[1]);
 });
 
-test('renamed nodes are not a new state: only one of three equivalent first elections is explored', () => {
+test('states that differ only in node names count as one, so only one of three first elections is explored', () => {
   const report = explore({ ...NOTHING_ELSE, termMax: 1, campaigns: 1 }, { states: 2 });
   expect(report).toMatchObject({ states: 2, transitions: 3 });
 });

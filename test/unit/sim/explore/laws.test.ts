@@ -32,13 +32,13 @@ test('two leaders of one term are detected, and two leaders of two terms are val
   expect(elect(memory, node(['1']), [2]).led).toEqual([1, 2]);
 });
 
-test('a leader without a committed entry of an earlier term is detected, but not a late one of an earlier term', () => {
+test('a leader that lacks a committed entry is a violation, unless its term is older than the commit', () => {
   const memory = { led: [], committed: ['2'], committedIn: [2] };
   expect(() => elect(memory, node(['1']), [3])).toThrow('Leader Completeness');
   expect(elect(memory, node(['1']), [1]).led).toEqual([1]);
 });
 
-test('an entry is committed only once, and on the disks of a majority', () => {
+test('committing an entry that is not on a majority of disks, or a second entry at one index, is a violation', () => {
   const nodes = [node(['1', '1=2']), node(['1']), node([])];
   expect(() => commit(NOTHING, node(['1', '1=2'], { committed: 2 }), nodes)).toThrow('majority');
   const memory = commit(NOTHING, node(['1', '1=2'], { committed: 1 }), nodes);
@@ -46,13 +46,13 @@ test('an entry is committed only once, and on the disks of a majority', () => {
   expect(() => commit(memory, node(['2'], { committed: 1 }), nodes)).toThrow('State Machine Safety');
 });
 
-test('logs with a common position that differ before or at it are detected', () => {
+test('two logs that have the same term at an index but differ up to that index are a violation', () => {
   expect(() => checkLogMatching(['1', '1=1', '2'], ['1', '1=2', '2'])).toThrow('Log Matching');
   expect(() => checkLogMatching(['1', '1=1'], ['1', '1=2'])).toThrow('Log Matching');
   expect(() => checkLogMatching(['1', '1=1', '2'], ['1', '2', '3'])).not.toThrow();
 });
 
-test('a promise that is not on the disk is detected', () => {
+test('sending a vote, a vote request or an acknowledgement before its state is on disk is a violation', () => {
   const onDisk = { ...EMPTY_DISK, hardState: { term: 1, votedFor: B } };
   const reply = { type: 'voteReply', from: A, to: B, term: 1, granted: true } as const;
   const vote = {

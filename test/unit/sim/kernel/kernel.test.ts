@@ -78,7 +78,7 @@ test('events that a promise schedules for the current moment still belong to thi
 });
 
 describe('a run ends', () => {
-  test('with the exception of an event, at its time', async () => {
+  test('when an event throws, with that exception and at the time of that event', async () => {
     const kernel = new Kernel();
     kernel.schedule(3, () => {
       throw new Error('at three');

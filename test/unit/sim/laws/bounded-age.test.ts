@@ -19,14 +19,14 @@ function answers(ageMs: number, behindMs: (fromMs: number, toMs: number) => numb
 const sound = (): number => 0;
 const slow = (fromMs: number, toMs: number): number => 0.95 * (toMs - fromMs);
 
-test('a state that lacks entries older than its reported age violates the invariant, and one with a sufficient age does not', () => {
+test('a read that misses an entry older than the age it reports is a violation, and is valid with a higher age', () => {
   expect(() => answers(900, sound)).toThrow(
     'it says 900 ms and has applied 1, but 2 was applied before that',
   );
   expect(() => answers(1_001, sound)).not.toThrow();
 });
 
-test('for a clock at a twentieth of the speed, twenty times the reported age is accepted, and not more', () => {
+test('if a clock runs 20 times too slowly, a read may be up to 20 times older than it reports, but no more', () => {
   expect(() => answers(51, slow)).not.toThrow();
   expect(() => answers(49, slow)).toThrow('it says 49 ms');
 });

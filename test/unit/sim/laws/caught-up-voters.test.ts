@@ -31,7 +31,7 @@ function promotedWith(log: string): () => void {
   return () => see({ type: 'persist', node: nodeId('n1'), write }, 3_000);
 }
 
-test('a learner without the entries that were committed two seconds before must not become a voter', () => {
+test('promoting a learner that lacks entries committed two seconds earlier is a violation', () => {
   expect(promotedWith('1@1 2@1')).toThrow(
     /it makes n4.* a voter, which has stored 2 entries; 3 were committed/u,
   );

@@ -20,14 +20,14 @@ describe.each(CASES)('$law: $breach', ({ law, given, broken, legal, says, alsoBr
     expect([...breaches.keys()].toSorted()).toEqual([law, ...alsoBreaks].toSorted());
   });
 
-  test('is not reported before, or for the valid variant', () => {
+  test('is not reported for the history before the violation, or for a valid variant of it', () => {
     expect([...breachesOf(given(new History()).observations).keys()]).toEqual([]);
     expect([...breachesOf(legal(given(new History())).observations).keys()]).toEqual([]);
   });
 });
 
 describe('all invariants together', () => {
-  test('stop at the first violation and keep it', () => {
+  test('throw at the first violation and record which invariant was violated', () => {
     const laws = new Laws(VOTERS, BUDGET);
     const { observations } = allStart(new History()).elects('n1', 1, 'n2').leads('n3', 1);
     expect(() => tell(laws, observations)).toThrow('election safety is broken by n3 at 8.0 ms');

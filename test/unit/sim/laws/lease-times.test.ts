@@ -48,7 +48,7 @@ test('a lease that still exists more than a second after its end is a violation'
   );
 });
 
-test('each renewal starts its TTL again', () => {
+test('after a renewal, the delay of an expiry is measured from the new end of the lease', () => {
   const log = logOf([0, 1, GRANT], ...marks(0, 750), [900, 1, RENEW], ...marks(900, 1_900), [
     1_950,
     1,
@@ -57,24 +57,24 @@ test('each renewal starts its TTL again', () => {
   expect(checkLeaseTimes(log, allCalm, soundClocks)).toEqual({ ended: 1, lateMsMax: 50 });
 });
 
-test('time without a possible commit, and the time of a failover, do not count', () => {
+test('time in which nothing can be committed, or a failover runs, does not count towards the delay of an expiry', () => {
   const stuck = logOf([0, 1, GRANT], [5_000, 1, MARK], ...marks(5_000, 6_000), [6_050, 1, expiry(1)]);
   expect(checkLeaseTimes(stuck, allCalm, soundClocks).lateMsMax).toBe(50);
   const failover = logOf([0, 1, GRANT], [300, 2, MARK], ...marks(300, 1_300, 2), [1_400, 2, expiry(2)]);
   expect(checkLeaseTimes(failover, allCalm, soundClocks).lateMsMax).toBe(100);
 });
 
-test('time with faults does not count', () => {
+test('time during injected faults does not count towards the delay of an expiry', () => {
   const log = logOf([0, 1, GRANT], ...marks(0, 2_000), [2_050, 1, expiry(1)]);
   expect(checkLeaseTimes(log, halfCalm, soundClocks)).toEqual({ ended: 1, lateMsMax: 25 });
 });
 
-test('the tolerance is longer for a clock that may be slow', () => {
+test('a lease may expire later without a violation if a clock may be slow', () => {
   const log = logOf([0, 1, GRANT], ...marks(0, 2_000), [2_050, 1, expiry(1)]);
   expect(checkLeaseTimes(log, allCalm, () => 500)).toEqual({ ended: 1, lateMsMax: 550 });
 });
 
-test('expiries from a leader of another term have no effect, and a revoked lease is not late', () => {
+test('an expiry proposed in an earlier term is ignored, and a revoked lease does not count as expiring late', () => {
   const foreign = logOf([0, 1, GRANT], ...marks(0, 2_000), [2_050, 2, expiry(1)]);
   expect(checkLeaseTimes(foreign, allCalm, soundClocks).ended).toBe(0);
   const revoked = logOf([0, 1, GRANT], ...marks(0, 3_000), [3_050, 1, { type: 'leaseRevoke', id: LEASE }]);

@@ -12,7 +12,7 @@ const OPTIONS = livenessOptions(100);
 const led = (history: History, term: number): History =>
   history.turns('n2', { term, leader: 'n1' }).leads('n1', term).turns('n3', { term, leader: 'n1' });
 
-test('one leader that all nodes follow, a write and equal logs are sufficient', () => {
+test('a cluster with one agreed leader, an acknowledged write and equal logs passes the liveness check', () => {
   const liveness = healthy();
   liveness.acknowledged();
   liveness.check(10_000);
@@ -20,7 +20,7 @@ test('one leader that all nodes follow, a write and equal logs are sufficient', 
   liveness.check(11_000);
 });
 
-test('nothing is required before the time is up, or during faults', () => {
+test('a missing leader is no violation during faults, or before the deadline after they end', () => {
   const liveness = told(allStart(new History()));
   liveness.check(50_000);
   liveness.healed(VOTERS, 50_000);
@@ -29,7 +29,7 @@ test('nothing is required before the time is up, or during faults', () => {
   liveness.check(90_000);
 });
 
-test('no leader in time', () => {
+test('having no leader at the deadline after the faults end is a violation', () => {
   const liveness = told(allStart(new History()));
   liveness.healed(VOTERS, 0);
   expect(() => liveness.check(400)).toThrow(
@@ -37,20 +37,20 @@ test('no leader in time', () => {
   );
 });
 
-test('two leaders', () => {
+test('having two leaders at the deadline after the faults end is a violation', () => {
   const liveness = told(led(allStart(new History()), 1).leads('n3', 2));
   liveness.healed(VOTERS, 0);
   expect(() => liveness.check(400)).toThrow(/n2 follows n1 in term 1, n3 leads term 2/);
 });
 
-test('a leader that changes again', () => {
+test('a node that leaves the term of a stable leader although nothing failed is a violation', () => {
   const liveness = healthy();
   expect(() => tell(liveness, new History().turns('n2', { term: 2 }))).toThrow(
     /a stable leader is broken by n2 .* n2 follows no leader in term 2, although n1 led term 1 and nothing failed/,
   );
 });
 
-test('a leader may change until the time is up', () => {
+test('a leader change before the deadline after the faults end is no violation', () => {
   const liveness = told(led(allStart(new History()), 1));
   liveness.healed(VOTERS, 0);
   liveness.check(399);
@@ -58,13 +58,13 @@ test('a leader may change until the time is up', () => {
   liveness.check(400);
 });
 
-test('no successful write, although there is a leader', () => {
+test('having a leader but no acknowledged write by the deadline is a violation', () => {
   const liveness = healthy();
   liveness.check(799);
   expect(() => liveness.check(800)).toThrow(/no write was acknowledged for 800 ms of health/);
 });
 
-test('a node that is behind after the end of the load', () => {
+test('a node that is still behind at the deadline after the load stops is a violation', () => {
   const liveness = healthy();
   tell(
     liveness,
@@ -78,14 +78,14 @@ test('a node that is behind after the end of the load', () => {
   );
 });
 
-test('equal indices with different states', () => {
+test('two nodes with different digests at the same applied index are a violation', () => {
   const liveness = healthy();
   tell(liveness, new History().applies('n1', '1@1', 'aa').applies('n3', '1@1', 'bb'));
   liveness.loadStopped(1_000);
   expect(() => liveness.check(1_800)).toThrow(/its digest at 1 is bb, that of n1 is aa/);
 });
 
-test('nothing is required of a node that is down or has no core', () => {
+test('a node that is down, or is not listed as healed, does not have to follow the leader', () => {
   const liveness = told(led(allStart(new History()), 1).ends('n3'));
   liveness.healed(VOTERS, 0);
   liveness.check(400);

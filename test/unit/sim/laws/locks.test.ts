@@ -18,7 +18,7 @@ function twoHolders(): LockBook {
   return book;
 }
 
-test('successive holders that continue the earlier count violate no invariant', () => {
+test('successive lock holders that each continue a shared counter violate no invariant', () => {
   const book = twoHolders();
   const asleep = book.known;
   book.counted(2, asleep);
@@ -27,7 +27,7 @@ test('successive holders that continue the earlier count violate no invariant', 
   expect(book.figures).toEqual({ grants: 2, refusals: 1 });
 });
 
-test('a token below an earlier one is a violation, unless both were requested at the same time', () => {
+test('granting a lower fencing token after a higher one is a violation, unless the requests were concurrent', () => {
   const book = newBook();
   const before = book.known;
   book.granted(57, before);
@@ -37,13 +37,13 @@ test('a token below an earlier one is a violation, unless both were requested at
   );
 });
 
-test('a token that still writes after the next one was granted is a violation', () => {
+test('a successful write with an old fencing token after the next one was granted is a violation', () => {
   const book = twoHolders();
   expect(() => book.held(42, book.known)).toThrow('42 held although 57 had been granted');
   book.held(57, book.known);
 });
 
-test('a write without a token is a violation after the prefix was fenced', () => {
+test('a successful write without a fencing token to a fenced prefix is a violation', () => {
   const book = newBook();
   const before = book.known;
   book.fenced();
@@ -51,7 +51,7 @@ test('a write without a token is a violation after the prefix was fenced', () =>
   expect(() => book.trespassed('a put', book.known)).toThrow('a put was done');
 });
 
-test('a count that lacks an acknowledged update is a violation, and so is one that is too high', () => {
+test('a counter below the number of acknowledged updates, or above the number of started ones, is a violation', () => {
   const book = twoHolders();
   expect(() => book.counted(1, book.known)).toThrow('2 were acknowledged, and 1 are there');
   expect(() => book.counted(3, book.known)).toThrow('2 were begun, and 3 are there');
@@ -59,6 +59,6 @@ test('a count that lacks an acknowledged update is a violation, and so is one th
   book.counted(3, book.known);
 });
 
-test('a ticket that exists longer than its holder is a violation', () => {
+test('a lock ticket that is left in the store at the end of a run is a violation', () => {
   expect(() => twoHolders().isOver(2, 1)).toThrow('1 tickets are left');
 });

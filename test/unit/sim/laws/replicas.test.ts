@@ -29,7 +29,7 @@ function replicaOf(log: readonly CommittedEntry[]): StateMachine {
 /** Creates the revisions 2 and 3, and deletes both keys at 4. */
 const CHANGES = [put('a', '1'), put('b', '1'), remove(ALL), put('c', '1')];
 
-test('a digest that a compaction does not change is a violation, also if no events were removed', () => {
+test('a digest that stays the same after a compaction is a violation, even if the compaction removed no events', () => {
   const log = logOf(compact(1), put('a', '1'));
   const blind = createStateMachine();
   const digest = blind.digest.bind(blind);
@@ -48,7 +48,7 @@ test('the digest may stay the same if nothing changes', () => {
   ).not.toThrow();
 });
 
-test('a node that has cleaned up too much is a violation, and one that has cleaned up everything allowed is not', () => {
+test('a node that removed history above the compaction floor is a violation, but removing all below it is valid', () => {
   const log = logOf(...CHANGES, compact(4));
   const machine = replicaOf(log);
   while (machine.cleanUp(1_000) > 0);
@@ -65,7 +65,7 @@ test('a node that has cleaned up too much is a violation, and one that has clean
   expect(() => checkReplicas(log, [{ node, machine: behind }], 0)).not.toThrow();
 });
 
-test('leases and sessions that ended by the time of the log have ended for this check too, so writes that they refuse do not count', () => {
+test('a write in an expired session is not counted in the history that a replica must have', () => {
   const session = openedIn(2);
   const log: CommittedEntry[] = [
     entryAt(2, 0, request({ type: 'sessionOpen', ttlMs: 1_000 })),
@@ -78,7 +78,7 @@ test('leases and sessions that ended by the time of the log have ended for this 
   expect(() => checkReplicas(log, [{ node: nodeId('n1'), machine }], 0)).not.toThrow();
 });
 
-test('a reply or refusal that a session keeps is part of the state, and so is the mark of a request that never takes effect', () => {
+test('a digest that ignores a refusal or a resolved request stored in a session is a violation', () => {
   const session = openedIn(2);
   const refused = { ...request(put('a', '1', { conditions: [{ type: 'present' }] })), session, sequence: 1 };
   const marked = request({ type: 'resolve', session, sequence: 2 });

@@ -4,7 +4,7 @@ import { Service } from '../../../../src/sim/laws/service/service.ts';
 
 const [A, B, C] = [asMemberId('n1'), asMemberId('n2'), asMemberId('n3')];
 
-test('each node of a healthy majority gets a request after half of the time limit, and again after it has passed since the last answer', () => {
+test('each node of a healthy majority is due for a probe half the time limit after recovery or its last answer', () => {
   const service = new Service(800);
   service.well([A, B], 1_000);
   expect(service.due(1_399)).toEqual([]);
@@ -14,7 +14,7 @@ test('each node of a healthy majority gets a request after half of the time limi
   expect(service.due(1_850)).toEqual([A, B]);
 });
 
-test('a node of that majority without answers is a violation, although the others answer', () => {
+test('a node of a healthy majority that answers no probe in time is a violation, even if the others answer', () => {
   const service = new Service(800);
   service.well([A, B], 1_000);
   service.served(A, 1_500);
@@ -24,7 +24,7 @@ test('a node of that majority without answers is a violation, although the other
   );
 });
 
-test('nothing is required without a healthy majority, and each change starts the time again', () => {
+test('the deadline for answers restarts when the healthy majority changes, and does not apply without one', () => {
   const service = new Service(800);
   service.well([A, B], 1_000);
   service.well([B, C], 1_700);
@@ -36,7 +36,7 @@ test('nothing is required without a healthy majority, and each change starts the
   expect(service.due(9_000)).toEqual([]);
 });
 
-test('at the end all nodes get another request, whatever faults they had before', () => {
+test('after the final healing every node is probed, and one that does not answer is a violation', () => {
   const service = new Service(800);
   service.well([A, B], 1_000);
   service.healed([A, B, C]);

@@ -66,11 +66,11 @@ describe('a watch that received', () => {
     ['a revision twice', [from(1), first, first, gone], 'received 2 '],
     ['a later revision first', [from(1), gone], 'but expected 2'],
     ['another content', [from(1), { ...first, events: gone.events }, gone], 'but expected put a=1@2'],
-  ])('%s is not', (_, sights, complaint) => {
+  ])('%s is a violation', (_, sights, complaint) => {
     expect(() => judge(sights)).toThrow(complaint);
   });
 
-  test('changes that it did not request is not', () => {
+  test('changes that its filter excludes, or not all changes of its range, is a violation', () => {
     expect(() => judge([from(1), first, gone], { filter: 'deletes' })).toThrow('received 2 ');
     expect(() => judge([from(1), first], { range: ALL })).toThrow('did not receive 3');
   });

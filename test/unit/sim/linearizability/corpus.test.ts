@@ -7,22 +7,22 @@ import { parseDrawing } from '../../../support/histories/notation.ts';
 const withLog = BAD_HISTORIES.filter(({ seenBy }) => seenBy !== 'search');
 
 describe('invalid histories', () => {
-  it.each(BAD_HISTORIES)('the search checks: $law', ({ bad, good, seenBy }) => {
+  it.each(BAD_HISTORIES)('the search rejects each unless it needs a log: $law', ({ bad, good, seenBy }) => {
     expect(checkBlackBox(parseDrawing(bad).history).type).toBe(seenBy === 'replay' ? 'legal' : 'illegal');
     expect(checkBlackBox(parseDrawing(good).history)).toEqual({ type: 'legal' });
   });
 
-  it.each(withLog)('the order checker checks: $law', ({ bad, good }) => {
+  it.each(withLog)('the order checker rejects each, and accepts its valid variant: $law', ({ bad, good }) => {
     expect(replayed(bad).type).toBe('illegal');
     expect(replayed(good)).not.toHaveProperty('violations');
   });
 
-  it.each(withLog)('both together check without a contradiction: $law', ({ bad, good }) => {
+  it.each(withLog)('both checkers reject each, and accept its valid variant: $law', ({ bad, good }) => {
     expect(judged(bad).verdict).toBe('illegal');
     expect(judged(good)).toMatchObject({ verdict: 'legal', report: '' });
   });
 
-  it('there are at least forty, each for another invariant', () => {
+  it('number at least forty, and each violates a different invariant', () => {
     expect(new Set(BAD_HISTORIES.map(({ law }) => law)).size).toBe(BAD_HISTORIES.length);
     expect(BAD_HISTORIES.length).toBeGreaterThanOrEqual(40);
   });

@@ -34,7 +34,7 @@ function putAt(revision: number): KeyspaceOutput {
 }
 
 describe('a transaction on the model', () => {
-  it('fails at a step because of changes of its earlier steps', () => {
+  it('fails at the step whose condition an earlier step of the same transaction made false', () => {
     const remove = {
       type: 'delete',
       from: 0,
@@ -53,7 +53,7 @@ describe('a transaction on the model', () => {
     expect(model.answered(state, txn, conflictAt('do[0]'))).toBeNull();
   });
 
-  it('reveals the revision of a record that it successfully compared', () => {
+  it('that successfully compares the revision of a key requires later reads to show that revision', () => {
     const equal = { from: 0, to: 1, operator: '=', operand: { type: 'modRevision', number: 7 } } as const;
     const txn: KeyspaceInput = { type: 'txn', when: [equal], do: [], otherwise: [] };
     const succeeded: KeyspaceOutput = { type: 'txn', revision: UNSTATED, succeeded: true, results: [] };

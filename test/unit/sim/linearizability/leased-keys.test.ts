@@ -87,7 +87,7 @@ test('a report of the search names the lease, its end and the deleted keys', () 
   expect(refutation.open.map(({ client }) => client)).toEqual(['b']);
 });
 
-test('the search uses the end of a lease from the log, neither earlier nor later', () => {
+test('the search gets the end of a lease from the log, as a call whose times are bounded by the writes around it', () => {
   const late = logOf(GRANT, leased('x'), leased('y'), put('z', '1'), EXPIRE);
   const z = wrote(3, put('z', '1'), 4);
   const { history, leaseEnds, positions } = settled([...WRITES, z, read(4, 5, null, null)], late);
@@ -140,7 +140,7 @@ test('a transaction that attaches keys to an ended lease is refused and does not
   expect(checkReplay([refused], logOf(GRANT, txn)).type).toBe('illegal');
 });
 
-test('a session above the limit is refused, and a write in it is not applied', () => {
+test('a write in a session that was refused because of the session limit counts as not applied', () => {
   const [long, short] = [1n << 20n, 2n << 20n];
   const told = [wrote(1, put('x', '1'), 2)];
   const opened = [open(9_000), open(1_000), open(5_000)];

@@ -28,8 +28,8 @@ const refutesAll = { toggle: (): void => undefined, add: (): boolean => false };
 const verdict = (calls: readonly RegisterCall[]): string =>
   search(registerModel('0'), calls, { steps: 10_000 }).type;
 
-describe('the search', () => {
-  it('treats intervals as closed, so adjacent ones overlap', () => {
+describe('the search for a linearization', () => {
+  it('treats a call that begins exactly when another returns as concurrent with it', () => {
     expect(verdict([write(0, 5, '1'), read(5, 6, '0')])).toBe('legal');
     expect(verdict([write(0, 5, '1'), read(5.001, 6, '0')])).toBe('illegal');
   });
@@ -38,7 +38,7 @@ describe('the search', () => {
     expect(verdict([write(5, 5, '1'), read(5, 5, '0'), read(5, 5, '1')])).toBe('legal');
   });
 
-  it('returns from wrong branches', () => {
+  it('backtracks when the first order that it tries does not explain the reads', () => {
     // The search tries 1 before 2 because of the order of return, but only 2 before 1 explains the reads.
     expect(verdict([write(0, 5, '1'), write(0, 6, '2'), read(2, 4, '2'), read(7, 8, '1')])).toBe('legal');
   });
@@ -48,18 +48,18 @@ describe('the search', () => {
     expect(verdict([write(0, 1, '1'), swap(false), read(5, 6, '1')])).toBe('illegal');
   });
 
-  it('adds up counters', () => {
+  it('accepts increments of a counter only if their results add up', () => {
     expect(search(counterModel, [add(0, 2n), add(1, 1n)], { steps: 100 }).type).toBe('legal');
     expect(search(counterModel, [add(0, 1n), add(1, 1n)], { steps: 100 }).type).toBe('illegal');
   });
 
-  it('does not trust its hashes: histories that they reject are searched again with exact sets', () => {
+  it('repeats a failed search with exact sets, so that a hash collision cannot reject a valid history', () => {
     const calls = [write(0, 1, '1'), read(2, 3, '1')];
     const options = { hashed: (): Visited => refutesAll };
     expect(search(registerModel('0'), calls, { steps: 100 }, options).type).toBe('legal');
   });
 
-  it('places calls without an answer at any time, or never', () => {
+  it('lets a call without an answer take effect at any time after it began, or never', () => {
     const lost: RegisterCall = { ...write(0, Infinity, '1'), heard: null };
     expect(verdict([lost, read(1, 2, '0'), read(3, 4, '0')])).toBe('legal');
     expect(verdict([lost, read(1, 2, '0'), read(3, 4, '1')])).toBe('legal');
@@ -76,14 +76,14 @@ describe('the search', () => {
     }
   });
 
-  it('never continues twice from the same set of calls and state: ten concurrent calls do not take ten factorial steps', () => {
+  it('visits each combination of calls and state once, so ten concurrent calls take far fewer than 10! steps', () => {
     const calls = [...Array.from({ length: 10 }, () => write(0, 5, '1')), read(6, 7, '2')];
     // Each subset with each remaining call, and the return from each subset, for both searches.
     const steps = 2 * (10 * 2 ** 9 + 2 ** 10) + 100;
     expect(search(registerModel('0'), calls, { steps }).type).toBe('illegal');
   });
 
-  it('needs no detours if the hint is right', () => {
+  it('takes one step per call if it is given the correct order as a hint', () => {
     const calls = Array.from({ length: 100 }, (_, place) => write(0, 200, String(place)));
     const reads = calls.map((_, place) => read(place, 200, String(place)));
     const options = { hint: (at: number): number => 2 * (at % 100) + Math.trunc(at / 100) };

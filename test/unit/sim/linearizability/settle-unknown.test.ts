@@ -13,7 +13,7 @@ function settled(drawing: string): History {
   return settleUnknown(history, replay).history;
 }
 
-it('an unknown write must have returned before the first of all later changes did', () => {
+it('a logged write with an unknown outcome gets the earliest return time of the writes after it in the log', () => {
   const [lost, , quick] = settled(`
       a    [put x=1 …)
       b      [put x=2 @3                  ]
@@ -24,7 +24,7 @@ it('an unknown write must have returned before the first of all later changes di
   expect(lost?.returnMs).toBe(quick?.returnMs);
 });
 
-it('an unknown write without later returned operations may still be in progress', () => {
+it('a logged write with an unknown outcome stays open if no write after it in the log has returned', () => {
   const [lost] = settled(`
       a    [put x=2 …)
       b    [put x=1 @2]
@@ -33,7 +33,7 @@ it('an unknown write without later returned operations may still be in progress'
   expect(lost).toMatchObject({ client: 'a', returnMs: Infinity, outcome: { type: 'unknown' } });
 });
 
-it('an unknown write that is not in the log did not happen', () => {
+it('a write with an unknown outcome that is not in the log is removed from the history', () => {
   const left = settled(`
       a    [put x=2 …)
       b    [put x=1 @2]

@@ -10,7 +10,7 @@ import type { History } from '../../../../src/sim/linearizability/index.ts';
 import { parseDrawing } from '../../../support/histories/notation.ts';
 
 describe('a rejected history', () => {
-  it('is reported with the key, the shortest prefix, and the operations that could and could not be placed', () => {
+  it('is reported with the key, the shortest illegal prefix, the longest valid order and the call that does not fit', () => {
     const { history } = parseDrawing(`
       a    [put x=1 @2] [put x=2 @3]                      [put x=3 @4]
       b    [put y=1 @5]              [get x=1]
@@ -36,7 +36,7 @@ describe('a rejected history', () => {
     });
   });
 
-  it('is limited to one group of keys, because independent groups are checked separately', () => {
+  it('is reported with only the affected keys, because independent keys are checked separately', () => {
     const { history } = parseDrawing(`
       a    [put x=1]           [put y=1]
       b              [get y=1]`);
@@ -45,15 +45,15 @@ describe('a rejected history', () => {
   });
 });
 
-describe('a log position before the call of an unknown write', () => {
-  it('is valid for a compaction, which the leader can start before a client requests the same', () => {
+describe('a write with an unknown outcome that is in the log before it was called', () => {
+  it('is valid if it is a compaction, because the leader may have started the same compaction itself', () => {
     const { history, log } = parseDrawing(`
       a    [put x=1 @2] [put x=2 @3] [put y=1 @4] [compact 2 …)
       log  put x=1; put x=2; compact 2; put y=1`);
     expect(checkReplay(history, log ?? []).type).toBe('legal');
   });
 
-  it('is a violation for any other write', () => {
+  it('is a violation if it is a put', () => {
     const { history, log } = parseDrawing(`
       a    [put x=1 @2] [put x=2 @3] [put y=1 @5] [put z=1 …)
       log  put x=1; put x=2; put z=1; put y=1`);
@@ -85,12 +85,12 @@ describe('a verdict', () => {
     });
   });
 
-  it('does not depend on a hint, not even on the worst one', () => {
+  it('stays the same when the search gets a misleading hint about the order', () => {
     expect(checkBlackBox(history, { hint }).type).toBe('illegal');
     expect(checkBlackBox(history.slice(0, 4), { hint }).type).toBe('legal');
   });
 
-  it('distinguishes records that differ only in their creation', () => {
+  it('is legal if the only valid order differs from another one just in the createRevision of a key', () => {
     // The order that is tried first, by time of return, leads to the same record except for the revision that
     // created it.
     const { history: open } = parseDrawing(`
@@ -103,7 +103,7 @@ describe('a verdict', () => {
     expect(checkBlackBox(open)).toEqual({ type: 'legal' });
   });
 
-  it('of the two checkers together contains both results', () => {
+  it('of both checkers together contains the report of each', () => {
     const { history: stale, log } = parseDrawing(`
       a    [put x=1 @2] [put x=2 @3] [get x=1 @2]
       log  put x=1; put x=2`);
@@ -114,7 +114,7 @@ describe('a verdict', () => {
   });
 });
 
-describe('an invalid recording is refused, not checked', () => {
+describe('the validation of a recorded history', () => {
   const put = {
     type: 'put',
     key: Uint8Array.of(1),
@@ -141,27 +141,27 @@ describe('an invalid recording is refused, not checked', () => {
       'is of unknown outcome, so it must end at Infinity',
       [{ ...call(1, 0, 1), outcome: { type: 'unknown' } }],
     ],
-  ])('%s', (message, history) => {
+  ])('refuses it with the message: %s', (message, history) => {
     expect(() => checkBlackBox(history)).toThrow(MalformedHistory);
     expect(() => checkReplay(history, [])).toThrow(message);
   });
 
-  it('but a client that gave up may continue', () => {
+  it('accepts further calls of a client that gave up on an earlier call', () => {
     expect(checkBlackBox([call(1, 0, Infinity), call(2, 0, 0), call(3, 0, 5)])).toEqual({ type: 'legal' });
   });
 
-  it('and if one call ends when another begins, the ended one was first, regardless of their order in the list', () => {
+  it('accepts calls of one client that end and begin at the same moment, whatever their order in the list', () => {
     expect(checkBlackBox([call(3, 0, 5), call(2, 0, 0), call(1, 0, Infinity)])).toEqual({ type: 'legal' });
   });
 
-  it('the order checker requires revisions', () => {
+  it('refuses a reply without a revision in the order checker', () => {
     const { history } = parseDrawing('a [put x=1]');
     expect(() => checkReplay(history, [])).toThrow(/the replay needs the revision of every reply/u);
   });
 });
 
 describe('the order checker', () => {
-  it('assigns an unobserved change to the earliest call, regardless of the order in the list', () => {
+  it('attributes a logged write to the earliest matching unanswered call, whatever the order of the list', () => {
     const { history, log } = parseDrawing(`
       a    [put x=1 …)
       b                  [put y=1 @3]

@@ -28,7 +28,7 @@ function socket(): SimulatedSocket {
 }
 
 describe('late copies of messages', () => {
-  it('are created only for writes in sessions whose answer has been sent, and have another number', () => {
+  it('are created once for each answered write in a session, with a different request id', () => {
     const copies = new LateCopies();
     const by = socket();
     copies.asked(by, encodeClientMessages([write(1, 5n), write(2, 5n)]));

@@ -64,7 +64,7 @@ test('a repeated message arrives over the connection that exists at that time', 
   expect(bench.heardByB.slice(2)).toEqual(['term 1', 'close', ...GREETING, 'term 1']);
 });
 
-test('other messages of a link are not affected', async () => {
+test('pings still arrive when all Raft messages are dropped', async () => {
   const bench = new NetworkBench('peer');
   const socket = await bench.connected();
   bench.weather.climate = { ...CALM, messages: { ...NONE, dropped: 100 } };

@@ -24,7 +24,7 @@ describe('a connection', () => {
     expect(bench.heardByA).toEqual(['no process listens at b:1', 'close']);
   });
 
-  test('closes at both ends if the process of one is killed', async () => {
+  test('is closed at the other end when the process at one end is killed', async () => {
     const bench = new NetworkBench();
     await bench.connected();
     bench.network.processKilled(bench.b);
@@ -50,7 +50,7 @@ describe('a reset', () => {
 });
 
 describe('lost answers', () => {
-  test('are the given percentage of the answers to a client after the hello, and the connection stays open', async () => {
+  test('are dropped at the configured rate after the first frame to a client, and the connection stays open', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
     bench.weather.answersLostPercent = 100;
@@ -77,7 +77,7 @@ describe('lost answers', () => {
   });
 });
 
-describe('a block', () => {
+describe('a blocked link', () => {
   test('delays all data, which arrives in order after the repair', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
@@ -93,7 +93,7 @@ describe('a block', () => {
     expect(bench.network.counts.framesHeld).toBeGreaterThanOrEqual(2);
   });
 
-  test('of one direction does not affect the other', async () => {
+  test('in one direction still delivers data in the other direction', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
     bench.weather.setBlocked([A_TO_B]);
@@ -117,7 +117,7 @@ describe('a block', () => {
 });
 
 describe('a machine that is lost', () => {
-  test('sends nothing: the other end stays open, and its data is lost (half-open)', async () => {
+  test('leaves its connections half-open: the peer sees no close, and the data that the peer sends is lost', async () => {
     const bench = new NetworkBench();
     const socket = await bench.connected();
     bench.network.machineLost(bench.b);
@@ -140,7 +140,7 @@ describe('a machine that is lost', () => {
   });
 });
 
-test('a sender is notified when the kernel has its data, which counts as buffered until then', async () => {
+test('sent data counts as buffered until the socket buffer accepts it, and then the sender is notified', async () => {
   const KIB = 1024;
   const bench = new NetworkBench();
   const socket = await bench.connected();
@@ -155,7 +155,7 @@ test('a sender is notified when the kernel has its data, which counts as buffere
   expect([socket.bufferedAmount, ...told]).toEqual([0, 'first', 'second', 'third']);
 });
 
-test('a blocked direction delivers nothing before its time, and then everything in order', async () => {
+test('a direction that is blocked until a given time delivers nothing before it, and then everything in order', async () => {
   const bench = new NetworkBench();
   const socket = await bench.connected();
   const sent = Array.from({ length: 50 }, (_, i) => `frame ${i}`);

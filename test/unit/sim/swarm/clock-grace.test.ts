@@ -13,7 +13,7 @@ function jump(far: number): Fault {
   return { atMs: 1_000, forMs: 1, harm: { kind: 'clock jump', whom: 0, aheadMs: far } };
 }
 
-test('a fast clock gains only while it is fast, and only within the given period', () => {
+test('the allowance for a fast clock counts only the part of the fault that lies in the given period', () => {
   const fast: Fault = { atMs: 1_000, forMs: 500, harm: { kind: 'clock', whom: 0, rate: 2 } };
   expect(ahead(fast, 0, 5_000)).toBe(500);
   expect(ahead(fast, 1_300, 5_000)).toBe(200);
@@ -21,13 +21,13 @@ test('a fast clock gains only while it is fast, and only within the given period
   expect(behindMs({ faults: [fast], timing }, 0, 5_000)).toBe(rounding);
 });
 
-test('a forward jump gains at most one election timeout, however large it is', () => {
+test('the allowance for a forward clock jump is at most one election timeout, however large the jump is', () => {
   expect(ahead(jump(100), 0, 5_000)).toBe(100);
   expect(ahead(jump(3_600_000), 0, 5_000)).toBe(600);
   expect(ahead(jump(3_600_000), 1_001, 5_000)).toBe(0);
 });
 
-test('a slow clock loses time, also that of a former leader', () => {
+test('the allowance for a slow clock includes the time that the clock of a stale leader loses', () => {
   const harm = { kind: 'stale leader', whom: 'leader', rate: 0.2, slowMs: 0, companions: 0 } as const;
   expect(behindMs({ faults: [{ atMs: 0, forMs: 1_000, harm }], timing }, 0, 500) - rounding).toBe(400);
 });

@@ -22,7 +22,7 @@ function drawn(seed: number, kinds: readonly ['crash'] | readonly ['ring']): rea
   return withAbsence(FAULTS, new RandomSource(seed).stream('absence'), kinds, CLUSTER);
 }
 
-test('in half of the plans, a phase of faults ends with a faulty minority for ten election timeouts, and nothing else', () => {
+test('in about half of the plans, only a minority of nodes is faulty for the last ten election timeouts of a fault phase', () => {
   const plans = Array.from({ length: 200 }, (_, seed) => drawn(seed, ['crash']));
   const changed = plans.filter((faults) => faults !== FAULTS);
   expect(changed.length).toBeGreaterThan(70);
@@ -36,7 +36,7 @@ test('in half of the plans, a phase of faults ends with a faulty minority for te
   expect(sizes).toEqual(new Set([1, 2]));
 });
 
-test('there is no such phase if no allowed fault affects a single node', () => {
+test('a plan gets no period with a faulty minority if no allowed kind of fault affects a single node', () => {
   expect(drawn(1, ['ring'])).toBe(FAULTS);
   expect(drawn(2, ['ring'])).toBe(FAULTS);
 });

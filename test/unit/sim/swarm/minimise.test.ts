@@ -22,33 +22,33 @@ async function breaksOneOrAnother(tried: Plan): Promise<void> {
   throw held;
 }
 
-test('the plan of these tests has enough faults', () => {
+test('the plan that these tests minimise has more than 15 faults', () => {
   expect(plan.faults.length).toBeGreaterThan(15);
 });
 
 test.each([[[3]], [[0]], [[14]], [[2, 9]], [[1, 7, 13]]])(
-  'the relevant ones of many faults are found: %j',
+  'minimising keeps exactly the faults that cause the violation: %j',
   async (places) => {
     expect((await minimise(plan, 'the law', 500, breaksWith(...places))).places).toEqual(places);
   },
 );
 
-test('if no fault is relevant, none is left', async () => {
+test('minimising removes all faults if the violation occurs without any', async () => {
   expect((await minimise(plan, 'the law', 500, breaksWith())).places).toEqual([]);
 });
 
-test('another violation is ignored', async () => {
+test('minimising ignores runs that violate a different invariant', async () => {
   expect((await minimise(plan, 'the law', 500, breaksOneOrAnother)).places).toEqual([5]);
 });
 
-test('the search ends after its maximum number of runs with the result so far', async () => {
+test('minimising stops after its maximum number of runs and returns the result so far', async () => {
   const { places, runs } = await minimise(plan, 'the law', 3, breaksWith(4));
   expect(runs).toBe(3);
   expect(places).toContain(4);
   expect(places.length).toBeLessThan(plan.faults.length);
 });
 
-test('removing faults does not change the others or anything else', () => {
+test('removing faults from a plan leaves the remaining faults and all other settings unchanged', () => {
   const less = withFaults(plan, [1, 4]);
   expect(less).toEqual({ ...plan, faults: [plan.faults[1], plan.faults[4]] });
 });

@@ -16,7 +16,7 @@ function isExtra({ harm }: Fault): boolean {
   return EXTRA_KINDS.includes(harm.kind);
 }
 
-describe('a plan', () => {
+describe('a simulation plan', () => {
   test('is equal for the same seed, and different for all others', () => {
     expect(drawPlan(7)).toEqual(drawPlan(7));
     const texts = SEEDS.map((seed) => JSON.stringify({ ...drawPlan(seed), seed: 0 }));
@@ -30,12 +30,12 @@ describe('a plan', () => {
     expect(drawPlan(7, { size: 5 }).size).toBe(5);
   });
 
-  test('under heavy load also has the kinds of faults that would otherwise have no effect', () => {
+  test('under heavy load has every kind of fault, including those that only matter under load', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed, { load: 'heavy' }));
     expect(kindsOf(plans)).toEqual(HARM_KINDS.toSorted());
   });
 
-  test('for certain kinds contains only these', () => {
+  test('that is restricted to certain kinds of faults contains no other kinds', () => {
     for (const seed of SEEDS) {
       for (const { harm } of drawPlan(seed, { kinds: ['crash', 'ring'] }).faults)
         expect(['crash', 'ring']).toContain(harm.kind);
@@ -53,7 +53,7 @@ describe('a plan', () => {
     }
   });
 
-  test('is not affected otherwise by watches and locks, which older seeds do not have', () => {
+  test('has locks only together with watches, and turning locks off changes nothing else', () => {
     for (const seed of SEEDS) {
       const { locks, ...plan } = drawPlan(seed, { watches: 'often', extras: 'never' });
       expect([locks, drawPlan(seed, { watches: 'never' }).locks]).toEqual([true, false]);
@@ -68,13 +68,13 @@ describe('a plan', () => {
     expect(SEEDS.some((seed) => drawPlan(seed, { extras: 'never' }).readLevels.length > 0)).toBe(false);
   });
 
-  test('has additional nodes only if members change', () => {
+  test('has spare nodes exactly if it has membership changes', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed));
     for (const plan of plans) expect(plan.spares > 0).toBe(kindsOf([plan]).includes('other members'));
     expect(plans.filter(({ spares }) => spares > 0).length).toBeLessThan(0.25 * SEEDS.length);
   });
 
-  test('has additional faults in some seeds, and each kind that is requested by name', () => {
+  test('has the optional kinds of faults in some seeds or on request, and they leave its other faults unchanged', () => {
     const withSome = SEEDS.filter((seed) => {
       const { faults } = drawPlan(seed, { reads: 'plain' });
       const before = drawPlan(seed, { extras: 'never' }).faults;
