@@ -44,8 +44,8 @@ export class EtcdPort implements EtcdNode {
   async serve(socket: Socket, senderOf: SenderOfCall): Promise<void> {
     // Handle socket errors while the adapter is loading. An 'error' event without a listener would crash the process.
     socket.on('error', () => socket.destroy());
-    const { EtcdError, GRPC } = await import('../../etcd/index.ts');
     const adapter = await this.#opened();
+    const { EtcdError, GRPC } = await import('../../etcd/index.ts');
     if (this.#isClosed) return void socket.destroy();
     adapter.serve(socket, (headers) => {
       const sender = senderOf(headers);
@@ -84,9 +84,17 @@ export class EtcdPort implements EtcdNode {
     return this.#adapter;
   }
 
+  /** Loads the adapter over several event-loop turns. In one turn, with the first calls, it took 70 to 100 ms. */
   async #open(): Promise<EtcdAdapter> {
-    const { EtcdAdapter: Adapter } = await import('../../etcd/index.ts');
     const { clock, isShared, pauses, requestBytesMax } = this.#owner;
+    const nextTurn = async (): Promise<void> =>
+      await new Promise((resolve) => {
+        clock.schedule(0, resolve);
+      });
+    await import('node:http2');
+    await nextTurn();
+    const { EtcdAdapter: Adapter } = await import('../../etcd/index.ts');
+    await nextTurn();
     return new Adapter(
       this,
       { now: clock.now, endOfTurn: clock.endOfTurn, isShared, pauses },
