@@ -16,6 +16,11 @@ const HEAP_SHARE = 1 / 2;
  * The size of V8's young generation. It is subtracted from V8's heap limit, because long-lived objects cannot use it.
  */
 const YOUNG_BYTES = 48 * 1_024 * 1_024;
+/**
+ * The most that one minor collection moves to the old generation. Without room for that much, V8 runs full collections
+ * in one pause instead of incrementally, which took over 100 ms with a heap of 64 MiB.
+ */
+const PROMOTED_BYTES_MAX = YOUNG_BYTES / 3;
 /** V8 flags that set when incremental marking starts, in percent of the space left until the next full collection. */
 const TRIGGERS = ['--incremental-marking-soft-trigger', '--incremental-marking-hard-trigger'];
 const AT_ONCE = 1;
@@ -32,7 +37,7 @@ export class MachineHeap implements HeapMeter {
 
   constructor() {
     const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-    const oldBytes = getHeapStatistics().heap_size_limit - YOUNG_BYTES;
+    const oldBytes = getHeapStatistics().heap_size_limit - YOUNG_BYTES - PROMOTED_BYTES_MAX;
     this.limitBytes = Math.min(oldBytes, memoryBytes * HEAP_SHARE);
     this.#observer.observe({ entryTypes: ['gc'] });
   }

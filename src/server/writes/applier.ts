@@ -1,5 +1,5 @@
 import type { Entry } from '../../raft/contract/entry.ts';
-import type { Operation, Reply } from '../../kv/contract/operation.ts';
+import type { Operation, Reply, TxnStep } from '../../kv/contract/operation.ts';
 import type { Millis, Position } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
@@ -28,6 +28,8 @@ const REPLAY_MS_PER_WRITE = 0.007;
  * The cost of one write, in steps of about 2 µs. A put takes about 4 µs, and so does each operation of a transaction.
  */
 const STEPS_PER_WRITE = 2;
+/** A key is copied, compared and hashed several times, so a put with a key of 4 KB takes over 100 µs. */
+const KEY_BYTES_PER_STEP = 64;
 /**
  * At least this fraction of the waiting entries is applied in each event-loop turn, even if that exceeds the work
  * budget. This bounds a slow follower's backlog at eight replication windows: the follower acknowledges once per turn,
@@ -133,14 +135,14 @@ export class Applier {
       if (this.#isFresh && this.#isWhole()) digest = { at: this.#applied, digest: this.#machine.digest() };
       const entry = waiting[taken];
       if (entry === undefined || (stepsLeft <= 0 && taken >= waiting.length * SHARE_MIN)) break;
-      stepsLeft -= STEPS_PER_WRITE * this.#take(entry);
+      stepsLeft -= this.#take(entry);
     }
     this.#waiting = waiting.slice(taken);
     // Report only the last digest: a node that is catching up applies many seconds of cluster time in one call.
     if (digest !== null) this.#ports.digested(digest.at, digest.digest);
   }
 
-  /** Begins to apply the entry. Returns the number of writes in it. */
+  /** Begins to apply the entry. Returns the estimated cost of its writes, in steps. */
   #take(entry: Entry): number {
     const { clusterTimeMs, requests } = entry.kind === 'command' ? decodeEnvelope(entry.data) : NOTHING;
     this.#writes.begin(entry);
@@ -155,9 +157,13 @@ export class Applier {
     this.#isFresh = true;
     this.#stamped = secondOf(clusterTimeMs);
     let writes = 0;
-    for (const { operation } of requests) writes += writesIn(operation);
+    let keySteps = 0;
+    for (const { operation } of requests) {
+      writes += writesIn(operation);
+      keySteps += keyStepsOf(operation);
+    }
     this.#replayMs += REPLAY_MS_PER_ENTRY + REPLAY_MS_PER_WRITE * writes;
-    return writes;
+    return STEPS_PER_WRITE * writes + keySteps;
   }
 
   /** Delivers each reply as soon as it is known, even if the entry still has work left. */
@@ -193,6 +199,17 @@ export class Applier {
 function writesIn(operation: Operation): number {
   if (operation.type === 'txn') return operation.do.length;
   return 'ids' in operation && operation.type !== 'leaseExpire' ? operation.ids.length : 1;
+}
+
+/** Returns the extra cost of the long keys that an operation writes. Both branches of a transaction count. */
+function keyStepsOf(operation: Operation | TxnStep): number {
+  if (operation.type === 'put' || operation.type === 'increment')
+    return Math.floor(operation.key.length / KEY_BYTES_PER_STEP);
+  if (operation.type !== 'txn') return 0;
+  let steps = 0;
+  for (const step of operation.do) steps += keyStepsOf(step);
+  for (const step of operation.otherwise) steps += keyStepsOf(step);
+  return steps;
 }
 
 function secondOf(clusterTimeMs: number): number {

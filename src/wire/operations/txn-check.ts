@@ -182,8 +182,10 @@ function isIn(key: string, { start, end }: TextRange): boolean {
 
 /**
  * Converts a key to a string with one character per byte, so that keys compare by value and in byte order.
- * `String.fromCharCode` is applied to the whole array, because a loop takes twenty times as long.
+ * `String.fromCharCode` is applied to the whole array, because a loop takes twenty times as long. That makes
+ * eight bytes of garbage for each byte, so Node.js converts long keys itself.
  */
 export function textOf(key: Bytes): string {
+  if (key.length > 256 && typeof Buffer !== 'undefined') return Buffer.from(key).toString('latin1');
   return Reflect.apply(String.fromCharCode, null, key);
 }
