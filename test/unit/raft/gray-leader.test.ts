@@ -117,5 +117,6 @@ test('a node whose disk hangs starts no election, because its vote could not bec
     sentAt: 0,
   });
   cluster.run(2_000);
-  expect(cluster.told(/ A starts a pre-vote/u).split('\n')).toHaveLength(1);
+  // The first timeout comes before the write counts as stuck. No later one starts a pre-vote.
+  expect(cluster.told(/ A starts a pre-vote/u)).toBe('  300 A starts a pre-vote for term 4');
 });
