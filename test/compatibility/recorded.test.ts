@@ -51,9 +51,10 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
 
   test('include messages and operations that this version can decode', async () => {
     const formats = new Map([...FRAMES, ...OPERATION_FORMATS].map((format) => [format.title, format]));
-    for (const [title, hex] of Object.entries(await json('messages.json'))) {
-      const format = formats.get(title);
-      expect(format?.decode(Buffer.from(String(hex), 'hex')), title).toBeDefined();
-    }
+    const undecoded = Object.entries(await json('messages.json'))
+      .filter(([title, hex]) => formats.get(title)?.decode(Buffer.from(String(hex), 'hex')) === undefined)
+      .map(([title]) => title);
+    // An envelope is the content of a log entry. Opening the recorded data directory decodes those.
+    expect(undecoded).toEqual(['envelope']);
   });
 });
