@@ -20,7 +20,9 @@ export function unhealthy(report: ClusterReport): string | null {
   const undecided = nodes.find(({ status }) => typeof status?.integrity.undecided === 'string');
   if (undecided !== undefined) return `CORRUPT: ${undecided.status?.integrity.undecided}`;
   const statuses = statusesOf(nodes);
-  return disagreement(statuses, leader) ?? notCounted(report) ?? damageOf(statuses) ?? lackOfSpace(statuses);
+  return (
+    disagreement(statuses, leader) ?? unlinkedVoters(report) ?? damageOf(statuses) ?? lackOfSpace(statuses)
+  );
 }
 
 /** Returns why the cluster accepts no writes at the moment, or null if it does. */
@@ -72,7 +74,7 @@ function disagreement(statuses: readonly KnownStatus[], leader: string): string 
  * Names the voters that answer, but to which the leader has no connection; null if there are none. A node that replaces
  * a lost data directory is in this state: it follows the leader as a learner, and the voter of its name is still gone.
  */
-function notCounted(report: ClusterReport): string | null {
+function unlinkedVoters(report: ClusterReport): string | null {
   const ids = membersIn(report).flatMap(({ id, role, linked }) => (role === 'voter' && !linked ? [id] : []));
   if (ids.length === 0) return null;
   return `running, but not connected to the leader as a voter yet: ${ids.join(', ')}`;

@@ -12,9 +12,9 @@ export interface Mark {
 
 /**
  * Reads a target for `kill` from standard input, a pipe from this process, and blocks until the pipe is closed. Then
- * kills the target, and the processes with the `Mark` in `$1` and `$2`, if one is given. The search is repeated until
- * it finds none, because they can start others meanwhile. In /proc/PID/stat, the session is the fourth field after the
- * name.
+ * kills the target, and the processes with the `Mark` in `$1` and `$2`, if one is given. A marked process can start
+ * another during the search, so the script searches again, at most ten times. In /proc/PID/stat, the session is the
+ * fourth field after the name.
  */
 const SCRIPT = `
 read -r target
@@ -22,13 +22,13 @@ read -r nothing
 kill -9 "$target"
 [ $# -gt 0 ] || exit
 session=$1 variable=$2
-found=yes
-while [ "$found" ]; do
+for pass in 1 2 3 4 5 6 7 8 9 10; do
   found=
   for pid in $(grep -lsF "$variable" /proc/[0-9]*/environ | cut -d / -f 3); do
     set -- $(sed 's/.*) //' "/proc/$pid/stat")
     [ "$4" = "$session" ] && kill -9 "$pid" && found=yes
   done
+  [ "$found" ] || exit
 done`;
 
 export class Watchdog implements Disposable {

@@ -84,7 +84,7 @@ export class EtcdPort implements EtcdNode {
     return this.#adapter;
   }
 
-  /** Loads the adapter over several event-loop turns. In one turn, with the first calls, it took 70 to 100 ms. */
+  /** Loads the adapter over several event-loop turns. A single turn for loading and the first calls took 100 ms. */
   async #open(): Promise<EtcdAdapter> {
     const { clock, isShared, pauses, requestBytesMax } = this.#owner;
     const nextTurn = async (): Promise<void> =>

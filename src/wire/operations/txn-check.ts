@@ -182,8 +182,8 @@ function isIn(key: string, { start, end }: TextRange): boolean {
 
 /**
  * Converts a key to a string with one character per byte, so that keys compare by value and in byte order.
- * `String.fromCharCode` is applied to the whole array, because a loop takes twenty times as long. That makes
- * eight bytes of garbage for each byte, so Node.js converts long keys itself.
+ * `String.fromCharCode` is applied to the whole array, because a loop takes twenty times as long. Its argument
+ * list needs eight bytes for each byte of the key, so long keys are converted by `Buffer` where that exists.
  */
 export function textOf(key: Bytes): string {
   if (key.length > 256 && typeof Buffer !== 'undefined') return Buffer.from(key).toString('latin1');
