@@ -276,6 +276,7 @@ function coreFrom(options: RaftOptions, durable: DurableState, restoredThrough: 
     applied: restoredThrough,
     leaderHeardAt: -Infinity,
     leaderHeardIn: 0,
+    leaderSentAt: -Infinity,
     electionDeadline: Infinity,
     wakeAt: Infinity,
     graceUntil: -Infinity,

@@ -16,6 +16,7 @@ export function hearLeader(core: Core, leader: MemberId, now: Millis): Follower 
   const follower = core.role.kind === 'follower' ? core.role : becomeFollower(core, core.term, leader, now);
   core.leader = leader;
   if (core.leaderHeardIn === core.term) core.silences.ended(now - core.leaderHeardAt, now);
+  else core.leaderSentAt = -Infinity;
   core.leaderHeardAt = now;
   core.leaderHeardIn = core.term;
   core.startupPeers = null;

@@ -24,7 +24,6 @@ export function newFollower(now: Millis): Follower {
     ackedAt: now,
     ackOwed: false,
     readSeq: 0,
-    sentAt: -Infinity,
     inTime: { sentAt: -Infinity, heardAt: now },
     snapshotOffered: false,
     voteOwedTo: null,

@@ -18,6 +18,7 @@ const LATE_MS_MAX = 10_000;
 
 /** Handles an append from this term's leader: checks `prev`, stores new entries and schedules the reply. */
 export function onAppend(core: Core, message: Append, now: Millis): void {
+  if (isOutdated(core, message.sentAt)) return;
   const follower = hearLeader(core, message.from, now);
   if (follower === null) return;
   follower.leaderCommitted = Math.max(follower.leaderCommitted ?? 0, message.commit);
@@ -33,7 +34,7 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
   core.committed = Math.max(core.committed, Math.min(message.commit, follower.accepted));
   if (!known && !mayWaitForDisk(core, follower, message, now)) follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
-  noteSentAt(follower, message.sentAt, now);
+  noteSentAt(core, follower, message.sentAt, now);
 }
 
 /**
@@ -42,6 +43,7 @@ export function onAppend(core: Core, message: Append, now: Millis): void {
  * tells the caller to fetch a snapshot.
  */
 export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Millis): void {
+  if (isOutdated(core, message.sentAt)) return;
   const follower = hearLeader(core, message.from, now);
   if (follower === null) return;
   if (holds(core, message.base)) core.committed = Math.max(core.committed, message.base.index);
@@ -49,7 +51,15 @@ export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Mil
   follower.accepted = Math.max(follower.accepted, core.committed);
   follower.ackOwed = true;
   follower.readSeq = Math.max(follower.readSeq, message.readSeq);
-  noteSentAt(follower, message.sentAt, now);
+  noteSentAt(core, follower, message.sentAt, now);
+}
+
+/**
+ * Whether the leader sent a message more than an election timeout before one that has already arrived. The follower
+ * drops such a message. Otherwise old copies of a dead leader's messages would keep restarting the election timer.
+ */
+function isOutdated(core: Core, sentAt: Millis): boolean {
+  return core.leaderHeardIn === core.term && core.leaderSentAt - sentAt > core.options.electionTimeoutMinMs;
 }
 
 /**
@@ -60,12 +70,12 @@ export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Mil
  * A message is late if, since the last on-time message, the leader's clock has advanced less than half as much as this
  * node's clock. Comparing elapsed times cancels out both a constant latency and an offset between the clocks.
  */
-function noteSentAt(follower: Follower, sentAt: Millis, now: Millis): void {
-  follower.sentAt = Math.max(follower.sentAt, sentAt);
+function noteSentAt(core: Core, follower: Follower, sentAt: Millis, now: Millis): void {
+  core.leaderSentAt = Math.max(core.leaderSentAt, sentAt);
   const { inTime } = follower;
   const sinceMs = now - inTime.heardAt;
-  if (2 * (follower.sentAt - inTime.sentAt) < sinceMs && sinceMs < LATE_MS_MAX) return;
-  follower.inTime = { sentAt: follower.sentAt, heardAt: now };
+  if (2 * (core.leaderSentAt - inTime.sentAt) < sinceMs && sinceMs < LATE_MS_MAX) return;
+  follower.inTime = { sentAt: core.leaderSentAt, heardAt: now };
 }
 
 /** Returns the leader if it has offered this node a snapshot since the last call; otherwise null. */
@@ -156,6 +166,6 @@ export function acknowledgeAppends(core: Core, now: Millis): void {
     term: core.term,
     result: { accepted: true, match },
     readSeq: role.readSeq,
-    sentAt: role.sentAt,
+    sentAt: core.leaderSentAt,
   });
 }

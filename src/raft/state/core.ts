@@ -36,6 +36,8 @@ export interface Core {
   leaderHeardAt: Millis;
   /** The term in which `leaderHeardAt` was set. */
   leaderHeardIn: Term;
+  /** The send time, on the leader's clock, of the newest message from the leader of `leaderHeardIn`. Replies echo it. */
+  leaderSentAt: Millis;
   electionDeadline: Millis;
   /**
    * The time by which the caller should call `step` again. A much later call means that this process was paused
@@ -95,9 +97,8 @@ export interface Follower {
   ackedAt: Millis;
   /** True if the next drain must reply to the leader even though the match index has not grown. */
   ackOwed: boolean;
-  /** The ReadIndex sequence number and send time of the leader's newest append. The next reply echoes both. */
+  /** The ReadIndex sequence number of the leader's newest append. The next reply echoes it. */
   readSeq: ReadSeq;
-  sentAt: Millis;
   /**
    * The send time (leader's clock) and arrival time (local clock) of the leader's newest message that arrived on time.
    * Used to detect a leader whose messages all arrive late (`noteSentAt` in follower.ts).

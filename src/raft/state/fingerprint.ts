@@ -17,6 +17,7 @@ export function fingerprintOf(core: Core, now: Millis): string {
     [
       age(core.leaderHeardAt),
       core.leaderHeardIn === core.term,
+      age(core.leaderSentAt),
       core.electionDeadline - now,
       age(core.wakeAt),
       age(core.graceUntil),
@@ -51,7 +52,6 @@ function insideOf(role: RoleState, age: Age): unknown {
         ...role,
         leaderCommitted: 0,
         ackedAt: age(role.ackedAt),
-        sentAt: age(role.sentAt),
         inTime: [age(role.inTime.sentAt), age(role.inTime.heardAt)],
       };
     case 'preCandidate':

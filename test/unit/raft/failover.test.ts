@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { Message } from '../../../src/raft/index.ts';
 import { Cluster } from './cluster.ts';
 
 test('after the link to the leader has closed, an election starts within a heartbeat instead of a timeout', () => {
@@ -148,6 +149,26 @@ test('when a restarted node with a shorter log requests a pre-vote, the other no
      2326 A → B term 2: pre-vote request, log ends at 2@1
      2326 A leads term 2"
   `);
+});
+
+test("replayed heartbeats of a crashed leader do not delay its successor's election", () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(350);
+  const old: Message[] = [];
+  cluster.hold((message) => {
+    if (message.type === 'append' && old.length < 2) old.push(message);
+    return false;
+  });
+  cluster.run(1_000);
+  expect(old.map(({ to }) => to)).toEqual(['B', 'C']);
+  cluster.crash('A');
+  cluster.story();
+  // Each replay arrives well within the shortest election timeout.
+  for (let elapsedMs = 0; elapsedMs < 700; elapsedMs += 100) {
+    for (const message of old) cluster.deliver(message);
+    cluster.run(100);
+  }
+  expect(cluster.told(/leads/u)).toMatch(/[BC] leads term 2/u);
 });
 
 function meet(cluster: Cluster, one = '', other = ''): void {
