@@ -173,4 +173,16 @@ export const REGRESSIONS: readonly Regression[] = [
     watches: 'never',
     found: 'the simulator copied a directory without a valid identity file, and failed when it read the copy',
   },
+  {
+    seed: 1_226_000_006,
+    minutes: 2,
+    load: 'light',
+    found: 'replayed messages of an unreachable leader kept its followers from starting an election for 6 s',
+  },
+  {
+    seed: 1_227_000_009,
+    minutes: 2,
+    load: 'light',
+    found: 'the simulator removed one of three voters after it had destroyed the data of another',
+  },
 ];

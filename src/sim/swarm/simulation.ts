@@ -129,6 +129,7 @@ class Simulation {
       climate: plan.climate,
       note: (line) => this.note(line),
       mayDestroy: (node) => this.#damaged.mayAdd(node),
+      mayRemove: (node) => this.#damaged.mayRemove(node),
       putBack: (node, member) => this.#damaged.putBack(node, member),
       revive: (node) => this.#revive(node),
       flood: (everyMs) => {
@@ -138,8 +139,9 @@ class Simulation {
     });
     const endpoints = settings.map(({ clientListen }) => formatEndpoint(clientListen));
     this.#crew = crewOf(plan, this, endpoints, this.#locks, this.#recording);
-    // Only healthy nodes must answer probe requests in time. In a run with membership changes (`plan.spares > 0`), the
-    // majority keeps changing, so all nodes count as unhealthy and are probed only at the end of the run.
+    // The simulator checks that healthy nodes answer probe requests in time. With membership changes (`plan.spares >
+    // 0`) there is no fixed majority to check. All nodes then count as unhealthy, and are probed only at the end of the
+    // run.
     const isAiling = (node: SimulatedNode): boolean =>
       plan.spares > 0 ||
       !this.#damaged.areFounded ||

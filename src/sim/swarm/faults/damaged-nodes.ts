@@ -23,8 +23,8 @@ export class DamagedNodes {
    */
   readonly #founded = new Set<SimulatedNode>();
   /**
-   * The node whose directory was rolled back to an older copy, until the rollback is detected; otherwise null. No other
-   * data is damaged meanwhile, because the peers need their stored data to detect the rollback.
+   * The node whose data directory was replaced by an older copy; null once this rollback is detected. Until then the
+   * simulator damages no other data, because the peers need their stored data to detect the rollback.
    */
   #older: { readonly node: SimulatedNode; readonly member: MemberId } | null = null;
 
@@ -46,7 +46,10 @@ export class DamagedNodes {
     return this.#damaged.size > 0;
   }
 
-  /** Returns whether the node may be damaged now while a majority stays intact. If so, records it as damaged. */
+  /**
+   * Returns whether the simulator may damage the node's data now. A majority of the voters must stay undamaged. If the
+   * result is true, the node is recorded as damaged.
+   */
   mayAdd(node: SimulatedNode): boolean {
     if (!this.areFounded || node.running?.core === null || this.#older !== null) return false;
     if (this.#isChanging()) return false;
@@ -55,6 +58,17 @@ export class DamagedNodes {
     if (!this.#damaged.has(node) && this.#damaged.size >= most) return false;
     this.#damaged.set(node, node.member);
     return true;
+  }
+
+  /**
+   * Returns whether the simulator may ask the leader to remove the node now. A majority of the remaining voters must be
+   * undamaged. The leader cannot check this: it learns of the damage only when the damaged node starts again.
+   */
+  mayRemove(node: SimulatedNode): boolean {
+    this.#letGo();
+    const remaining = this.#voters().filter((voter) => voter !== node.member).length;
+    const damaged = [...this.#damaged.keys()].filter((other) => other !== node).length;
+    return damaged === 0 || 2 * damaged < remaining;
   }
 
   /**
@@ -80,8 +94,9 @@ export class DamagedNodes {
   }
 
   /**
-   * Whether the invariant checks must skip this event, because it comes from a node that runs on an older copy of its
-   * directory. Such a node has lost durable data by design, and its peers must ignore it until it has a new directory.
+   * Whether the invariant checks must skip this event, because its node runs on an older copy of its data directory.
+   * The simulator has deliberately removed durable data from that node, so the node would fail the checks. Its peers
+   * must ignore it until it has a new directory.
    */
   countsForNothing({ type, node }: Observation): boolean {
     if (this.#older?.member !== node || type === 'ended') return false;
@@ -105,7 +120,7 @@ export class DamagedNodes {
 
   /**
    * Returns whether a node's exit with this error code is expected, because the simulator damaged the node's data. If
-   * so, also empties the node's data directory, as the error's hint tells an operator to do.
+   * so, also empties the node's data directory, as an operator would after this error.
    */
   excuses(node: SimulatedNode, code: string): boolean {
     if (!this.#damaged.has(node) || !REFUSALS.has(code)) return false;

@@ -19,6 +19,8 @@ export interface FaultTargets {
    * intact. If it is granted, the node is recorded as damaged, and may then refuse to open its directory.
    */
   mayDestroy(this: void, node: SimulatedNode): boolean;
+  /** Returns whether a majority of the voters would still have their data after this node's removal. */
+  mayRemove(this: void, node: SimulatedNode): boolean;
   /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
   putBack(this: void, node: SimulatedNode, member: MemberId): void;
   /** Starts the node unless it is running. */

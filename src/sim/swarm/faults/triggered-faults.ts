@@ -1,6 +1,6 @@
 /**
- * Faults that are triggered by an event, usually a disk write, rather than at a fixed time. Each function here arms one
- * fault and returns the means to cancel it.
+ * Faults that are triggered by an event, usually a disk write, rather than at a fixed time. Each function here sets up
+ * one fault and returns one or more functions that cancel it.
  */
 import { membersOf } from '../../../raft/members/quorum.ts';
 import type { MemberWish } from '../../../server/cluster/changes.ts';
@@ -81,9 +81,9 @@ export function damageAtMoment(
 ): Unwatch {
   return watch(node, (step) => {
     if (step.operation !== 'overwrite') return;
-    // Treat every 'overwrite' as an update of the watermark file, which counts the log's durable write batches. The
-    // file does not count the newest batch when the update begins, and does count it once the update is on disk
-    // ('lands').
+    // Assume that every 'overwrite' updates the watermark file, which counts the log's durable write batches. At the
+    // step 'begins', the file does not count the newest batch yet. At the step 'lands', the update is on disk and the
+    // file counts that batch.
     const isUnrecorded = step.moment === 'begins' && node.disk.endsInUnrecordedEntries;
     const isPromise = step.moment === 'lands' && node.disk.endsInPromise;
     if (moment === 'after a promise' ? isPromise : isUnrecorded) destroy();
@@ -103,7 +103,7 @@ const VOTERS_LEAST = 2;
  */
 export function changeMembers(
   node: SimulatedNode,
-  { kernel, nodes }: Pick<FaultTargets, 'kernel' | 'nodes'>,
+  { kernel, nodes, mayRemove }: Pick<FaultTargets, 'kernel' | 'nodes' | 'mayRemove'>,
 ): Unwatch {
   let isOver = false;
   let wish: MemberWish | null = null;
@@ -114,7 +114,8 @@ export function changeMembers(
     const membership = leader?.running?.core?.raft.status().membership;
     if (leader === undefined || membership === undefined) return;
     wish ??= { type: membersOf(membership).includes(node.member) ? 'remove' : 'add', id: node.id };
-    if (wish.type === 'add' || membership.voters.length > VOTERS_LEAST) leader.changeMembers(wish);
+    const isRemovable = membership.voters.length > VOTERS_LEAST && mayRemove(node);
+    if (wish.type === 'add' || isRemovable) leader.changeMembers(wish);
   };
   ask();
   return () => {
