@@ -55,7 +55,8 @@ function absence(patient: ClusterFacts, { id, client, error, isLinked }: Absent)
   }
   if (isLinked) {
     const what = `${id} does not answer this command${at} (${error}), but the other nodes are connected to it`;
-    const command = client === '' ? 'quorate status' : `curl -v http://${client}/livez`;
+    const hasTls = patient.present.some(({ facts }) => facts.certificateValidMs !== null);
+    const command = client === '' ? 'quorate status' : `curl -v http${hasTls ? 's' : ''}://${client}/livez`;
     return { cause: 'node-out-of-reach', nodes, what, command };
   }
   if (error === NO_ANSWER) {
@@ -72,7 +73,7 @@ function absence(patient: ClusterFacts, { id, client, error, isLinked }: Absent)
   };
 }
 
-/** Reports each learner as a note, because an operator may be waiting for `quorate member add` to finish. */
+/** Reports each learner at the level `note`, to show an operator why `quorate member add` has not finished yet. */
 export function joining({ learners }: ClusterFacts): readonly Finding[] {
   return learners.map(({ id, error }) => {
     const [why, command] =
@@ -124,8 +125,8 @@ function behind({ present }: ClusterFacts, { id, facts }: Present): readonly Fin
 export function wrongStates({ present }: ClusterFacts): readonly Finding[] {
   const undecided = present.flatMap(({ facts: { integrity } }): readonly Finding[] => {
     if (integrity.undecided === null) return [];
-    // Recommend saving each node's data while it is stopped, because a running node refuses to back up a state that may
-    // be wrong.
+    // The nodes' states differ, and it is unknown which is correct. A running node refuses to back up a state that may
+    // be wrong, so the recommended command reads the data directory of a stopped node.
     const command = `quorate snapshot save NODE.snapshot --data ${DATA}   # for each node, after stopping it; then decide which to restore`;
     return [{ cause: 'state-undecided', nodes: [], what: integrity.undecided, command }];
   });

@@ -283,6 +283,14 @@ test('missing information from an older node causes no finding', () => {
   expect(causesIn(all(Object.fromEntries(unknown.map((name) => [name, undefined]))))).toEqual([]);
 });
 
+test.for([
+  ['http', null],
+  ['https', 90 * DAY_MS],
+] as const)('the command that probes an unreachable node uses %s', ([scheme, certificateValidMs]) => {
+  const findings = examine(clusterOf({ ...all({ certificateValidMs }), n3: GONE }));
+  expect(findings).toMatchObject([{ command: expect.stringContaining(`curl -v ${scheme}://`) }]);
+});
+
 test('the finding for a stopped node contains the command that starts it, with all known arguments', () => {
   const [risk, gone] = examine(clusterOf({ n1: LOST, n2: LOST, n3: GONE }));
   expect(gone?.command).toBe(
