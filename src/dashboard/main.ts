@@ -82,7 +82,7 @@ function show(): void {
   document.title = `${verdict.headline}${name === '' ? '' : ` · ${name}`}`;
   document.documentElement.dataset['tone'] = verdict.tone;
   paint(part('name'), [name]);
-  identity.hidden = cluster.silence !== 'locked';
+  identity.hidden = !cluster.needsToken;
   paint(part('verdict'), verdictView(verdict, members, since, now));
   paint(part('troubles'), troublesView(verdict.troubles));
   paint(part('nodes'), nodesView(members, leader, now));

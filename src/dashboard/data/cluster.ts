@@ -24,8 +24,8 @@ export interface Member extends Pick<MemberReport, 'role'> {
   /** The ids of the nodes that report a connection to this member. Only nodes that respond to the page are included. */
   readonly linkedBy: readonly string[];
   /**
-   * The member's lag: the number of committed entries that it has not applied. To hide short spikes, the page uses the
-   * smaller lag of the member's last two reports, and ignores entries committed within the last `ON_THE_WAY_MS`.
+   * The number of committed entries that the member has not applied. Entries committed within the last `ON_THE_WAY_MS`
+   * are not counted. To hide short spikes, this is the smaller of the values from the member's last two reports.
    */
   readonly behind: number;
 }
@@ -61,11 +61,17 @@ export class Cluster {
   }
 
   /**
-   * Why the dashboard has nothing to show yet: the way in which the last status request to the home node failed. The
-   * home node is the node that served the page. Null before any request has failed, and once a request has succeeded.
+   * Why the last status request to the node that served this page failed. It is set only until that node answers for
+   * the first time, and explains why the dashboard is still empty. Null if no request has failed.
    */
   get silence(): Silence | null {
     return this.#silence;
+  }
+
+  /** Whether the node that served the page refuses its access token, which may have been valid earlier. */
+  get needsToken(): boolean {
+    const silence = this.#home === null ? this.#silence : this.#contacts.get(this.#home)?.silence;
+    return silence === 'locked';
   }
 
   /** Records a status from the node that served the page, and thereby learns that node's id. */

@@ -122,6 +122,16 @@ test('a node that the browser cannot reach counts as running if others are conne
   ]);
 });
 
+test('a page asks for an access token at first, and again after its token has been revoked', () => {
+  const cluster = new Cluster();
+  cluster.missed(null, 'locked', 0);
+  expect(cluster.needsToken).toBe(true);
+  cluster.heardHome(reportOf('n1'), 1_000);
+  expect(cluster.needsToken).toBe(false);
+  cluster.missed('n1', 'locked', 2_000);
+  expect(cluster.needsToken).toBe(true);
+});
+
 test('a page whose first request fails says so instead of waiting forever', () => {
   const cluster = new Cluster();
   cluster.missed(null, 'refusing', 0);
