@@ -82,7 +82,7 @@ export class Access {
     this.#unauthenticated = new Unauthenticated(log);
     this.#keyFiles = keyFiles;
     this.#tokenFile = tokenFile;
-    // The token file is checked first, so that reading the key files does not delay the revocation of a token.
+    // Poll the token file before the certificate files, so that a revoked token is noticed as early as possible.
     this.#looks = new RegularLooks([tokenFile, keyFiles]);
     this.#proxies = new Proxies(settings.trustedProxies ?? []);
     this.#dials = new SecureDials({
@@ -213,8 +213,8 @@ export class Access {
   }
 
   /**
-   * Like `#certificateOf`, but also refuses a client certificate that has expired since the connection was opened. A
-   * node certificate stays accepted until its connection closes, so that the cluster keeps working.
+   * Returns the sender's certificate. Refuses a client certificate that has expired since the connection was opened. An
+   * expired node certificate stays accepted until its connection closes, so that the cluster keeps working.
    */
   #clientCertificateOf(request: Pick<IncomingMessage, 'socket'>): Shown {
     const shown = this.#certificateOf(request);
@@ -259,8 +259,8 @@ export class Access {
       }
       if (changed.has(this.#tokenFile)) this.#log.info({}, 'access tokens reloaded');
       const hasEnded = this.#firstEndsAt <= Date.now();
-      // A client certificate has expired, so forget the earliest expiry time. The call of `renewed` below authenticates
-      // all open connections again, which sets `#firstEndsAt` to the next expiry time.
+      // If a client certificate has expired, reset `#firstEndsAt`, the earliest expiry time. `renewed()` below
+      // authenticates all open connections again, and that sets the field to the next expiry time.
       if (hasEnded) this.#firstEndsAt = Number.POSITIVE_INFINITY;
       if (changed.size > 0 || hasEnded) renewed();
       this.#tellOperators();

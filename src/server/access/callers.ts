@@ -41,9 +41,9 @@ export class Callers {
   }
 
   /**
-   * Returns true if the request now authenticates as a different caller than when `of` was called. This happens, for
-   * example, if a client sent both a certificate and a token, and the certificate was revoked later. The client's
-   * connection must then lose the rights of the certificate.
+   * Returns true if the request's client identity has changed since `of(request)` was called. For example, a client
+   * sent both a certificate and a token, and the certificate was revoked later. The client is then identified by its
+   * token, and its connection must lose the rights of the certificate.
    */
   hasChanged(request: Request): boolean {
     const known = this.#known.get(request);
@@ -51,8 +51,8 @@ export class Callers {
   }
 
   #find(request: Request): ClientCaller {
-    // Ignore the certificate of a request that a proxy has forwarded, even if `X-Forwarded-For` has no valid address.
-    // The certificate is the proxy's, and the client must not get the proxy's rights.
+    // If a trusted proxy has forwarded the request, ignore the TLS certificate: it belongs to the proxy, and the client
+    // must not get the proxy's rights. This holds even if `X-Forwarded-For` has no valid address.
     const named = this.#proxies.isForOthers(request)
       ? this.#access?.holderOf(request)
       : this.#access?.callerOf(request);

@@ -15,8 +15,8 @@ export class EndingCertificates {
   }
 
   /**
-   * Logs a warning if a certificate expires soon, or an error if it has expired. `whose` names its owner in the message
-   * "the certificate of …". `endsAt` (the expiry time) and `now` are in milliseconds since 1970.
+   * Logs a warning if a certificate expires soon, or an error if it has expired. `whose` is the certificate's owner,
+   * for the log message. `endsAt` is the expiry time; it and `now` are in milliseconds since 1970.
    */
   look(whose: string, endsAt: number, now: number): void {
     const days = Math.ceil((endsAt - now) / DAY_MS);

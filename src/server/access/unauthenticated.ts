@@ -3,7 +3,7 @@ import type { Logger } from '../contract/logger.ts';
 
 export type Credential = 'none' | 'certificate' | 'token';
 
-/** Rate-limits the warning about failed authentications: it is logged at most once in this many calls of `look`. */
+/** The warning about failed authentications is logged at most once in this many checks (about one check a second). */
 const QUIET_LOOKS = 30;
 
 export class Unauthenticated {

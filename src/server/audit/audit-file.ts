@@ -35,11 +35,11 @@ export class AuditFile {
   /** True if the last line in the file is incomplete, which happens after a full disk or a crash. */
   #isCut = false;
   #dropped = 0;
-  /** The number of dropped lines that are not yet reported by a `dropped` record in the file. */
+  /** The number of audit records that were dropped and whose loss has not been noted in the audit file yet. */
   #untold = 0;
   #fault: string | null = null;
   #isWriting = false;
-  /** Resolves when the last attempt to write is over. */
+  /** Resolves when the latest attempt to write to the audit file has succeeded or failed. */
   #written: Promise<void> = Promise.resolve();
   #cancelRetry: Cancel | null = null;
   #isStopped = false;

@@ -28,8 +28,8 @@ export interface AuditedSender extends Pick<AuditRecord, 'address'> {
 /** The part of a write's audit record that is known before the write is answered. */
 interface Action extends Omit<AuditRecord, 'outcome'> {
   /**
-   * Set if the write revokes a lease that is unknown to this node. Either the lease does not exist, or this node has
-   * not applied its grant yet. Such a write gets no audit record if it turns out not to be applied.
+   * Set if the write revokes a lease that this node does not know. Either the lease does not exist, or this node has
+   * not yet applied the entry that created it. If the revocation has no effect, its audit record is omitted.
    */
   readonly isDoubtful?: true;
 }
@@ -48,7 +48,7 @@ export class AuditedRequests {
   /** The audited writes that have not been answered yet. */
   readonly #open = new Map<ClientRequest, Action>();
 
-  /** `writes`: the keys whose writes are recorded; null for none. */
+  /** `writes` is the set of keys whose writes are audited, or null if no keys are selected. */
   constructor(
     record: (record: AuditRecord) => void,
     machine: Pick<StateMachine, 'leaseOwner'>,
@@ -145,8 +145,8 @@ export class AuditedRequests {
   }
 
   /**
-   * Returns the keys that a write changes and that `auditWrites` selects, or null if there are none. For a transaction,
-   * the keys of both branches count.
+   * Returns the audit category and the audited keys of a write: the written keys that the setting `auditWrites`
+   * selects. Returns null if there are none. For a transaction, the keys of both branches count.
    */
   #writeOf(operation: Operation): Subject | null {
     const written = needsOf(operation).flatMap((need) => (need.right === 'write' ? [need.keys] : []));
@@ -166,8 +166,8 @@ export class AuditedRequests {
   #revocationOf(id: bigint, { caller, isConfined }: WriteRequest): Subject | null {
     const owner = this.#machine.leaseOwner(id);
     if (owner === null) {
-      // `isConfined` means that the access rules let the caller revoke only its own leases. Such a revocation is not an
-      // administrative action but an ordinary write, so it is audited only if `auditWrites` is set.
+      // If the access rules let the caller revoke only its own leases (`isConfined`), the revocation counts as an
+      // ordinary write. Ordinary writes are audited only if the setting `auditWrites` selects some keys.
       if (isConfined && this.#writes === null) return null;
       return { audit: isConfined ? 'write' : 'admin', target: `lease ${id}`, isDoubtful: true };
     }

@@ -8,7 +8,7 @@ import type { Cancel, Clock } from '../../transport/index.ts';
 import type { AuditRecord } from '../contract/audit.ts';
 
 export const INTERVAL_MS: Millis = 60_000;
-/** The maximum number of refusals that are recorded individually, for each caller and interval. */
+/** The maximum number of refused requests per caller and minute that each get an audit record of their own. */
 export const RECORDED_MAX = 10;
 /** The maximum number of callers that are tracked separately. All further callers are counted together as `*`. */
 const CALLERS_MAX = 1_000;

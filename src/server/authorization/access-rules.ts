@@ -43,7 +43,7 @@ export interface Rule {
   readonly grants: readonly Need[];
 }
 
-/** The maximum number of callers whose rights are cached. The cache exists because every request looks them up. */
+/** The maximum number of callers whose rights are cached. Rights are cached because every request needs them. */
 const KEPT_MAX = 4_096;
 
 export class AccessRules {
@@ -192,9 +192,10 @@ function onLine(kind: LineKind): RightForm {
     const pattern = parsePattern(text);
     if (pattern === null) return null;
     const name = Buffer.from(pattern.key).toString('utf8');
-    // Compute the range of keys that store the named lock (or election, and so on). `lineOf` returns the prefix of
-    // those keys, which ends with `name#`. A pattern such as `jobs/*` or `*` needs the prefix without the `#`, and its
-    // name may be empty, which `lineOf` refuses. So append a placeholder `.` to the name, and cut `.#` off the result.
+    // Compute the range of keys that store the named lock (or election, and so on). `lineOf` returns their key prefix,
+    // which ends with `name#`. For a pattern such as `jobs/*` or `*`, the `#` must be removed. The name may then also
+    // be empty, and `lineOf` refuses an empty name. So pass the name with a placeholder `.` appended, and remove the
+    // last two bytes (`.#`) from the result.
     const keys = textRange(
       prefixRange(pattern.isPrefix ? lineOf(kind, `${name}.`).subarray(0, -2) : lineOf(kind, name)),
     );

@@ -20,7 +20,7 @@ import type { NodeLimits } from '../config/settings.ts';
 import { isLeaseQuery } from '../../kv/contract/query-kinds.ts';
 import { isSessionQuery } from '../../kv/contract/query-kinds.ts';
 
-/** A request from a client, or from another node for one of its clients. `session` is 0n outside of a session. */
+/** A write from a client, possibly forwarded by another node. `session` is 0n if the write has no client session. */
 export interface OfferedRequest {
   readonly session: bigint;
   readonly sequence: number;
@@ -43,9 +43,9 @@ export interface Refusal {
 const RENEWED_MAX = 1_024;
 
 /**
- * The minimum length of a fenced prefix (a key prefix under which writes need a fencing token). A fence restricts all
- * clients. If one-byte prefixes were allowed, just 256 fences could restrict every key. Two bytes are still short
- * enough to fence a namespace such as `k/`.
+ * The minimum length of a fenced prefix (a key prefix under which writes need a fencing token). The requirement applies
+ * to all clients. With one-byte prefixes, one client could block writes to every key by fencing just 256 prefixes. Two
+ * bytes still allow a namespace such as `k/`.
  */
 const FENCED_BYTES_MIN = 2;
 
@@ -105,8 +105,8 @@ function checkOperation(operation: Operation): Refusal | null {
 function checkFencedPrefix(prefix: string): Refusal | null {
   if (prefix.length < FENCED_BYTES_MIN)
     return invalid(`a fenced prefix has at least ${FENCED_BYTES_MIN} bytes, since it binds every caller`);
-  // Refuse to fence a prefix that overlaps the keys that the nodes write themselves. Those writes carry no fencing
-  // token, so the fence would block them.
+  // The nodes store their own records, such as those of failovers, without a fencing token. So refuse to require
+  // fencing tokens under a prefix that overlaps those records: the nodes could no longer write them.
   const records = NODE_RECORDS.find((each) => each.startsWith(prefix) || prefix.startsWith(each));
   return records === undefined ? null : invalid(`nodes keep records under ${records}; fence another prefix`);
 }

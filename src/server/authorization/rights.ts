@@ -30,7 +30,7 @@ export class Rights {
     this.#writable = rangesFor('write', granted ?? []);
   }
 
-  /** Returns why a request with these needs is refused, or null if it is allowed. */
+  /** Returns why a request that requires the rights in `needs` is refused, or null if the caller has them all. */
   refusalOf(needs: readonly Need[]): Denial | null {
     if (!this.#isNamed) return denial(`the access rules do not name ${this.#caller}`, null);
     const missing = needs.find((need) => !this.#has(need));

@@ -7,8 +7,8 @@ import { chunksOf } from '../snapshots/chunks.ts';
 import { backupPieces } from './backup-file.ts';
 
 /**
- * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is encoded twice,
- * because the manifest with the checksums of the chunks comes before the chunks.
+ * Yields the backup file in pieces. A piece is valid only until the next one is requested. The state is encoded twice:
+ * first to compute the checksums for the manifest at the start of the file, then to yield the chunks.
  */
 export async function* backupOfState(
   machine: StateMachine,

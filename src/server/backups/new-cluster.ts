@@ -124,8 +124,8 @@ async function makeDirectories(
     const membership = {
       ...genesisMembership(genesis).membership,
       roster: rosterOf(members, genesis),
-      // Keep the feature level (format version) of the backup, because its state may contain data that older versions
-      // do not understand.
+      // The new cluster keeps the backup's feature level (format version). A lower level would admit older versions of
+      // Quorate, which may not understand the restored data.
       ...(level === undefined ? {} : { level }),
     };
     return { genesis, start: await fill(directories, genesis, membership, { machine, term }, interrupt) };

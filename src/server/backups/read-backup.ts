@@ -13,10 +13,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { LEVELS } from '../../wire/versions.ts';
 import { HASH, HASH_BYTES, HEADER_BYTES, MAGIC, paddingAfter } from './backup-file.ts';
 
-/**
- * The size limit for the manifest. The manifest has 12 bytes for each chunk, so the limit allows a state of about 1.4
- * TB.
- */
+/** The size limit for a backup's manifest. With 12 bytes per chunk, it allows a state of about 1.4 TB. */
 const MANIFEST_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A damaged part of the file. */

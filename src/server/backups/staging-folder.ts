@@ -58,8 +58,8 @@ export class NewPlace implements AsyncDisposable {
   }
 
   /**
-   * Deletes the temporary folder. If `appear` has not finished moving the results into place, also deletes the results
-   * moved so far and the output folders that `make` created.
+   * Deletes the temporary folder. If the restore did not finish, also deletes the data directories that were already
+   * moved to the output folder, and any folders that `make` created.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.folder, { recursive: true, force: true });

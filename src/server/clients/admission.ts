@@ -27,8 +27,8 @@ const HELD_FOR_SMALL = 1 / 4;
 /** Extra memory, as a fraction of `heldBytesMax`, that is reserved for requests that keep a lease or session alive. */
 const HELD_FOR_RENEWALS = 1 / 16;
 /**
- * Limits the memory that one caller's open requests may use, to `TIMES_FREE` × the caller's weight × the request memory
- * that is still free. With weight 1, a single caller can use 3/4 of the request memory, and two callers 3/7 each.
+ * Limits the memory of one caller's open requests to: `TIMES_FREE` × the caller's weight × the free request memory. So
+ * a single caller of weight 1 can use 3/4 of all request memory, and two such callers can use 3/7 each.
  */
 const TIMES_FREE = 3;
 /**
@@ -44,8 +44,8 @@ const RENEWED_BYTES_MAX = 1024 * 1024;
 const FEW_RENEWED_BYTES = 512;
 /**
  * A request counts as late if it takes more than this fraction of its timeout. When most requests are late, the node
- * lowers its limit of open requests. The fraction is small to leave time for the network, for a retry, and for requests
- * that are already open.
+ * lowers its limit of open requests. The fraction is small because the timeout must also cover the network delay, a
+ * retry, and the time to work off the requests that were already accepted.
  */
 const PATIENCE_SHARE = 1 / 4;
 /**
@@ -57,8 +57,8 @@ const WINDOW_MS = 100;
 const FEWER = 0.8;
 const MORE = 1.1;
 /**
- * A connection that is below its fair share may exceed the adaptive limit of open requests, but only while fewer than
- * `CROWD` × `openAtFirst` requests are open on the node. Without this bound, a crowd of new callers, each below its
+ * Sets a hard limit for open requests: `CROWD` times the initial adaptive limit (`openAtFirst`). A connection that uses
+ * less than its fair share may exceed the adaptive limit, but not this one. Otherwise many new callers, each within its
  * share, could overload the node.
  */
 const CROWD = 2;
@@ -135,8 +135,8 @@ export class Admission {
   }
 
   /**
-   * Feeds a request's latency into the adaptive limit. Call it when the request was answered, or when it timed out
-   * although there was a leader.
+   * Uses a request's latency to adapt the limit of open requests. Call it when the request is answered. Also call it
+   * when the request times out, unless the cluster has no leader.
    */
   ended(request: ClientRequest): void {
     if (!isQueued(request)) return;

@@ -43,8 +43,8 @@ export class BulkPauses {
   readonly #clock: Clock;
   readonly #weights: CallerWeights | undefined;
   /**
-   * Each caller's frame count and backlog time in the current measurement window, including the pause before the
-   * window. Counting starts only when some caller has a backlog.
+   * The frame count and backlog time of each caller in the current measurement period. A period lasts `WINDOW_MS`, plus
+   * the length of any pause that precedes it. Measuring starts only when some caller has a backlog.
    */
   readonly #usage = new Map<Caller, Usage>();
   #windowEndsAt: Millis | null = null;

@@ -54,8 +54,8 @@ export class Held {
   sentBytes = 0;
   waitingBytes = 0;
   /**
-   * When the client last made progress. For answers: when the socket's send buffer last shrank or was empty. For
-   * requests: when a request last arrived completely, so trickling single bytes does not count as progress.
+   * When the client last made progress. If this object counts answers, progress means that the socket's send buffer
+   * shrank or was empty. If it counts requests, progress means that a whole request arrived; single bytes do not count.
    */
   movedAt: Millis;
   isOpen = true;
@@ -157,7 +157,7 @@ export class ClientMemory implements AnswerMemory {
     this.makeRoom();
   }
 
-  /** Disconnects the slowest clients while the limit is exceeded. */
+  /** Disconnects the slowest clients while all clients together hold more memory than `#bytesMax`. */
   makeRoom(): void {
     if (this.#allBytes <= this.#bytesMax) return;
     this.#disconnectWhile(() => this.#allBytes > this.#bytesMax * SHARE_LEFT);

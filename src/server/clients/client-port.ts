@@ -26,9 +26,8 @@ const BUFFERED_BYTES_PAUSE = 1024 * 1024;
 /** The target size of a frame to a client; one large answer may exceed it. The SDK accepts much larger frames. */
 const FRAME_BYTES = 4 * 1024 * 1024;
 /**
- * A client is disconnected if the unsent results of its writes exceed this size. Only a client that writes without a
- * session and asks for large previous values can get this far, because sessions have their own, much lower limit for
- * results.
+ * A client is disconnected if the unsent results of its writes exceed this size. This can happen only if the client
+ * asks for large previous values and uses no session. A session has its own, much lower limit for results.
  */
 const UNTAKEN_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -73,7 +72,7 @@ export class ClientPort {
   readonly #nextId: () => ConnectionId;
   readonly #endOfTurn: HostClock['endOfTurn'];
   readonly #clients = new Map<ConnectionId, Client>();
-  /** The connections with answers or events to send. `#told` has the connections with low-priority messages. */
+  /** The connections that have answers or watch events to send. Those with low-priority messages are in `#told`. */
   #answered = new Set<ConnectionId>();
   readonly #told = new Set<ConnectionId>();
   readonly #intake: FrameIntake;
@@ -156,8 +155,8 @@ export class ClientPort {
   }
 
   /**
-   * Refuses a connection because the node cannot serve clients yet. If the node has lost data, `recovering` is the
-   * error message for the client; otherwise `recovering` is null.
+   * Refuses a connection because the node cannot serve clients yet. `recovering` is the error message to send if the
+   * node has lost its data, and null if the node is merely starting.
    */
   turnAway(socket: FrameSocket, recovering: string | null, waitingFor: string, now: Millis): void {
     const details = { retryAfterMs: this.#returns.next(now) };
@@ -196,8 +195,8 @@ export class ClientPort {
   /** Sends each client its queued messages as one frame. Called at the end of an event-loop turn. */
   flush(): void {
     this.#intake.turned();
-    // Most event-loop turns have no answer to send, so check the size first. After sending, the set is replaced with a
-    // new one, because that is cheaper than `clear()`.
+    // Most event-loop turns have no answer to send, so check for that first. Replacing `#answered` with a new set
+    // afterwards is cheaper than `clear()`.
     if (this.#answered.size > 0) {
       for (const connection of this.#answered) {
         this.#told.delete(connection);
@@ -313,8 +312,8 @@ function readFrom({ socket, paused, aheadBytes }: Client): void {
 }
 
 /**
- * Returns true for low-priority messages, which are sent after answers. These are small notifications that may go to
- * thousands of clients at once. Watch events are not among them and have normal priority.
+ * Returns true for low-priority messages, which are sent after answers and watch events. They are small notifications
+ * that may go to thousands of clients at once.
  */
 function isNews({ type }: ServerMessage): boolean {
   return type === 'progress' || type === 'topology' || type === 'goodbye';

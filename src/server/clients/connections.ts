@@ -343,9 +343,9 @@ export class ClientConnections {
   }
 
   /**
-   * Returns false if the result describes a lease that the caller may not see. The result lists the lease's keys, so
-   * only the owner and callers with all rights may see it. This cannot be checked before the read, because only the
-   * state machine knows the owner.
+   * Returns false if the result describes a lease that the caller may not see. Only the lease's owner and callers with
+   * all rights may see a lease, because the result lists its keys. The check runs after the read, because only the read
+   * reveals the owner.
    */
   #mayShow(caller: Caller, found: AnyQueryResult): boolean {
     if (found.type !== 'leaseInspect' || found.lease === null) return true;
@@ -432,8 +432,8 @@ export class ClientConnections {
 }
 
 /**
- * Returns the number of records in the result of a get or scan. Returns 0 for other reads, whose cost is measured in
- * state machine steps instead.
+ * Returns the number of records in the result of a get or scan, and 0 for other reads. The cost of other reads is
+ * measured by the work that the state machine does for them.
  */
 function recordCount(result: AnyQueryResult): number {
   return result.type === 'get' || result.type === 'scan' ? result.records.length : 0;

@@ -24,9 +24,9 @@ interface Budget {
   readonly each: number;
 }
 /**
- * The decoding budget per event-loop turn while only one caller is active. `each` is enough for all the small requests
- * that one connection may have in flight (about 10 ms of work). It is this large because writes are cheaper when many
- * share a log entry. `all` is larger still, in case a second caller arrives in the same event-loop turn.
+ * The decoding budget per event-loop turn while only one caller is active. The budget per caller (`each`) covers a
+ * connection's maximum number of small requests in flight, about 10 ms of work. Decoding them together lets many writes
+ * share one log entry. The total budget (`all`) leaves room for a second caller that arrives in the same turn.
  */
 const ALONE: Budget = { all: 36 * 1024, each: 26 * 1024 };
 /**
@@ -78,7 +78,7 @@ export class FrameIntake {
   /** The callers that have undecoded frames, in round-robin order: the first caller is served next. */
   readonly #byCaller = new Map<Caller, CallerQueues>();
   #cancelNext: Cancel | null = null;
-  /** When `#next`, which decodes the waiting frames, was last scheduled. Used to measure how long a backlog lasts. */
+  /** When the decoding of waiting frames (`#next`) was last scheduled. Used to measure how long a backlog lasts. */
   #scheduledAt = 0;
 
   constructor(limits: FrameLimits, clock: HostClock, weights?: CallerWeights) {

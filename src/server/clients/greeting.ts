@@ -1,4 +1,4 @@
-/** The answer to a client's hello. */
+/** Builds the node's answer to `hello`, the first message of a client connection. */
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { nameOf } from '../../wire/names/member-id.ts';

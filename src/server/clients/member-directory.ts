@@ -11,8 +11,8 @@ import type { ClusterFacts } from '../contract/loop-io.ts';
 export class MemberDirectory {
   readonly #view: LeaderView;
   /**
-   * The members of the newest committed membership. Exception: the constructor takes the membership from the log, even
-   * if it is uncommitted. In that case it sets `#index` to 0, so that clients treat this list as older than any other.
+   * The members of the newest committed membership. Right after a start, the list comes from the log and may be
+   * uncommitted. `#index` is then 0, so that clients prefer any other member list that they know.
    */
   #members: readonly MemberId[];
   #index: LogIndex;

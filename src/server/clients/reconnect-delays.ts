@@ -5,8 +5,8 @@
 import type { Millis } from '../../raft/contract/types.ts';
 
 /**
- * Refused clients are told to retry at times that are this far apart. The gap is about ten times the half millisecond
- * that the node needs to refuse one client.
+ * The gap between the retry times that are assigned to refused clients. Refusing a client takes about 0.5 ms, so the
+ * node spends about a tenth of its time on refusals.
  */
 const GAP_MS: Millis = 5;
 /** The longest retry delay, so that clients return soon after the node begins to serve. */

@@ -57,7 +57,7 @@ export type BootstrapInput =
   | { readonly type: 'linkUp'; readonly hello: Peer }
   | { readonly type: 'linkDown'; readonly peer: string }
   | { readonly type: 'genesis'; readonly from: string; readonly genesis: Genesis }
-  /** The record of the last `store` action is durable. */
+  /** The genesis record (cluster id and first voters) that the `store` action requested is now on disk. */
   | { readonly type: 'stored' };
 
 /** An effect of a bootstrap step. The caller must execute the actions of a step in order. */
@@ -70,7 +70,7 @@ export type BootstrapAction =
   /** Write `genesis` to the identity file in the data directory, then send the event `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
   | { readonly type: 'send'; readonly peer: string; readonly genesis: Genesis }
-  /** The record is durable: open the log and begin to vote. */
+  /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
   | { readonly type: 'founded'; readonly genesis: Genesis }
   /** Reports that a genesis record (cluster id and first voters) from a peer was refused. The state is unchanged. */
   | { readonly type: 'reject'; readonly from: string; readonly code: ErrorCode; readonly message: string };
@@ -208,8 +208,8 @@ function stored(state: Bootstrap): BootstrapStep {
 }
 
 /**
- * Returns the actions that send the genesis record to the founding members that had none when they connected. A node
- * that has received the record meanwhile ignores the duplicate.
+ * Returns actions that send the genesis record (cluster id and first voters) to each first voter that connected without
+ * one. A node that has received the record meanwhile ignores the duplicate.
  */
 function handOut(genesis: Genesis, peers: readonly Peer[]): readonly BootstrapAction[] {
   const members = new Map(genesis.voters.map((voter) => [voter.id, voter.incarnation]));

@@ -20,9 +20,7 @@ export interface MemberWish {
 }
 
 export interface Applicant extends MemberRecord {
-  /**
-   * The applicant's previous member id, if the applicant reports that it has lost its data directory; otherwise null.
-   */
+  /** If the joining node reports that it has lost its data directory, its previous member id; otherwise null. */
   readonly replaces: MemberId | null;
 }
 
@@ -99,7 +97,7 @@ export function notLetIn(name: string): string {
 }
 
 /**
- * Returns a membership in which the applicant is a learner, or a message that says why the applicant cannot join now.
+ * Returns a membership that adds the joining node as a learner, or a message that says why the node cannot join now.
  * When the learner has caught up, it becomes a voter and replaces any voter with the same name (promotions.ts).
  */
 export function admissionOf(applicant: Applicant, situation: Situation): Membership | string {

@@ -134,8 +134,9 @@ export class ClusterMembers {
   }
 
   /**
-   * Adopts and stores a committed membership that another node has sent, if it is newer than the committed membership
-   * that this node knows. Also forgets an uncommitted membership whose index is not higher than that of `told`.
+   * Adopts and stores `told`, a committed membership that another node has sent. Does nothing unless `told` is newer
+   * than this node's committed membership. An uncommitted membership is dropped unless its index is higher than
+   * `told`'s.
    */
   async heard(told: MembershipAt, links: Links): Promise<void> {
     if (told.index <= (this.#committed?.index ?? 0)) return;
@@ -208,7 +209,8 @@ export class ClusterMembers {
   }
 
   /**
-   * The members for display, with one entry for each name. A learner that will replace a voter has no entry of its own.
+   * The members for display, with one entry for each node name. If a learner and a voter have the same name (the node
+   * is rejoining with a new data directory), only the voter is listed.
    */
   get list(): readonly MemberFacts[] {
     const [membership] = this.#memberships;
@@ -240,7 +242,8 @@ export class ClusterMembers {
    */
   passedOn(question: PlaceWanted, core: ChangingCore | null): void {
     if (!isLeading(core) || this.#answer(question, core).type !== 'admitted') return;
-    // Do not store the address from a new node's request: no member has confirmed that the node is reachable there.
+    // Only an existing member can change its address here. A new node's request (`memberSince` is null) is forwarded
+    // without any check that the node is reachable at that address.
     if (question.memberSince === null) return;
     const { nodeId, incarnation, address } = question;
     post(core, relocationOf({ id: memberId(nodeId, incarnation), address }, this.#situation(core)));
@@ -282,8 +285,8 @@ export class ClusterMembers {
       );
     if (memberSince !== null && committed.index > memberSince)
       return refuse('EPOCH_FENCED', `this data directory is no longer a member of cluster "${own}"`);
-    // A follower refers a known node to the leader. To an unknown node, the follower itself explains how to get added,
-    // because the unknown node may not have the leader's address.
+    // Only the leader can add nodes, so a follower refers members and invited nodes to the leader. Any other node may
+    // lack the leader's address, so the follower itself replies with instructions for adding that node.
     const isKnown = memberSince !== null || namesIn(committed.membership).has(name);
     if (!isLeading(core)) return isKnown ? this.#sendToLeader(core) : refuse('WRONG_NODE', notLetIn(name));
     const replaces = question.replaces === null ? null : memberId(name, question.replaces);

@@ -92,8 +92,8 @@ export class Founding {
         this.#effects.founded(action.genesis);
         break;
       case 'reject':
-        // A rejected genesis record needs no action. A node that is not among the cluster's first voters sends join
-        // requests instead (place-search.ts).
+        // Nothing to do if a peer's genesis record (cluster id and first voters) was rejected. If the record does not
+        // list this node, the node gets into the cluster by sending join requests (place-search.ts).
         break;
     }
   }

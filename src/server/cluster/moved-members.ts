@@ -18,9 +18,9 @@ import { isLoopback } from '../config/resolve.ts';
 interface Heard {
   readonly question: PlaceWanted;
   /**
-   * The address that the log had for the member when the join request arrived. The request becomes invalid as soon as
-   * the log has a different address. Without this rule, two peers that reach the member at different addresses would
-   * keep overwriting each other's address in the log.
+   * The member's address in the log at the time when its join request arrived. Once the log has a different address,
+   * the request is ignored. Otherwise two peers that reach the member at different addresses would keep overwriting
+   * each other's address in the log.
    */
   readonly replaces: string;
 }

@@ -22,8 +22,8 @@ import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions } from './link-options.ts';
 
 /**
- * The interval, in election timeouts, at which a node without a leader asks the other nodes for the current membership.
- * The node first asks one to two intervals after it has lost its leader.
+ * How often a node without a leader asks the other nodes for the current membership, in election timeouts. The first
+ * request is sent one to two such intervals after the leader was lost.
  */
 const SEARCH_ELECTION_TIMEOUTS = 5;
 
@@ -39,7 +39,7 @@ export interface PeersEffects {
   replaced(why: string): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   patience(): number;
-  /** This node can never join the cluster, or the disk failed. */
+  /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
   failed(error: unknown): void;
 }
 
@@ -162,8 +162,8 @@ export class Peers {
   }
 
   /**
-   * Sends a message to a member. The message is dropped if the node is not connected, or if it runs with a different
-   * data directory than the member id names.
+   * Sends a message to a member. Drops the message if the member is not connected. A node with the same name but
+   * another data directory is a different member, and does not get the message.
    */
   send(peer: MemberId, message: PeerMessage): void {
     if (this.linked.has(peer)) this.#links.send(nameOf(peer), message);
@@ -183,9 +183,9 @@ export class Peers {
   }
 
   /**
-   * Handles a peer's answer that this node is a member. If this node has no genesis record (cluster id and first
-   * voters) yet, it now joins the cluster. Otherwise it only updates its membership. Even a new node may already have
-   * the genesis record, because the record can arrive while the node waits for this answer.
+   * Handles a peer's confirmation that this node is a member. If this node has no genesis record (cluster id and first
+   * voters) yet, it now joins the cluster. Otherwise it only updates its membership. The second case includes a new
+   * node that received the genesis record while it waited for the confirmation.
    */
   #admitted(genesis: Genesis, membership: MembershipAt): void {
     if (this.#identity.genesis === null && this.#founding.isFresh)
@@ -230,8 +230,8 @@ export class Peers {
 
   /**
    * Answers a join request. A new node's request is also forwarded to all connected peers, because only the leader adds
-   * members and the new node may not know the leader's address. An existing member's request announces a new address;
-   * `#tellMoves` forwards it once this node has reached the member there.
+   * members and the new node may not know the leader's address. An existing member sends a join request to announce its
+   * new address. That request is forwarded later (`#tellMoves`), once this node has connected to the new address.
    */
   #asked(question: PlaceWanted): PeerMessage {
     const answer = this.members.answer(question, this.#effects.core(), this.#links);

@@ -43,10 +43,9 @@ export interface PlaceSearchEffects {
 }
 
 /**
- * This node stops itself if peers keep reporting that another process runs under its name. The reports must continue
- * for this long, and also for at least twice `everyMs`. A shorter series of reports may be a false alarm, because a
- * connection to a dead machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts). If the other
- * process really exists, a report arrives every second.
+ * How long peers must keep reporting that another process runs under this node's name before this node stops. The wait
+ * is extended to twice `everyMs` if that is longer. A few reports may be a false alarm: a peer's connection to a dead
+ * machine can seem alive for up to 30 heartbeats (transport/peers/link-tuning.ts).
  */
 const RIVAL_MS: Millis = 5_000;
 const RIVAL_SILENT_MS: Millis = 3_000;
@@ -56,7 +55,8 @@ export class PlaceSearch {
   readonly #options: PlaceSearchOptions;
   readonly #effects: PlaceSearchEffects;
   /**
-   * Each peer's latest reason for refusing this node. NO_QUORUM is left out: it says only that the peer cannot decide.
+   * Each peer's latest reason for refusing this node's join request. A NO_QUORUM refusal is not stored, because it
+   * means only that the peer is unable to decide on the request.
    */
   readonly #refusals = new Map<string, string>();
   #seeker: PlaceSeeker | null = null;
@@ -83,8 +83,8 @@ export class PlaceSearch {
   }
 
   /**
-   * Asks the other nodes for the current membership at once. Called when a peer handshake fails because a data
-   * directory is not a member, which suggests that the membership has changed.
+   * Asks the other nodes for the current membership at once. Called when a handshake fails because one of the two nodes
+   * does not recognize the other as a member. Such a failure suggests that the membership has changed.
    */
   hurry(): void {
     if (this.#isStopped || this.#seeker !== null) return;

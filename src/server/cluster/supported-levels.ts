@@ -29,7 +29,10 @@ export class SupportedLevels {
     this.#peers.delete(peer);
   }
 
-  /** Returns the highest level that all of these members support, or null while that is unknown. */
+  /**
+   * Returns the highest feature level (format and protocol version) that all `members` support. Returns null unless all
+   * of them have been connected for `CONNECTED_MS`.
+   */
   commonTo(members: readonly MemberId[], self: MemberId): number | null {
     const since = this.#clock.now() - CONNECTED_MS;
     if (this.#startedAt > since) return null;

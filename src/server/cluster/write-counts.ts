@@ -20,13 +20,13 @@ import type { HostClock } from '../contract/host.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 
 /**
- * The interval at which this node reports the number of its durable log writes to its peers. The interval is shorter
- * than the time that a newly connected node waits before it can start an election.
+ * How often this node tells its peers how many durable log writes it has made. The peers use that count to detect a
+ * restart on an older copy of the data directory.
  */
 const SAY_EVERY_MS: Millis = 500;
 /**
- * The interval at which the peers' write counts are saved, so that they survive a restart of this node. Each save
- * writes and syncs a small file.
+ * How often this node saves the numbers of log writes that its peers have reported, so that it still knows them after a
+ * restart. Each save writes and syncs a small file.
  */
 const SAVE_EVERY_MS: Millis = 10_000;
 
@@ -36,8 +36,8 @@ export interface WriteCountsOptions {
   readonly save: (remembered: RememberedWrites) => Promise<void>;
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   /**
-   * Called when this node's data directory turns out to be an older copy. This node once reported `remembered` disk
-   * writes to the peer `by`, but the log in the directory had counted fewer disk writes when it was opened.
+   * Called when this node's data directory turns out to be an older copy. The peer `by` remembers that this node had
+   * reported `remembered` log writes, but the log contained fewer when it was opened.
    */
   readonly isOlderCopy: (by: MemberId, remembered: number) => void;
   readonly failed: (error: unknown) => void;
@@ -49,7 +49,7 @@ export class WriteCounts {
   readonly #linked = new Set<MemberId>();
   /** The log whose write count is reported; null while no log is open. */
   #log: Pick<LogStore, 'writes'> | null = null;
-  /** The write count when the log was opened. `#told` has the peers that have been sent this count. */
+  /** The number of durable writes that the log had when it was opened. `#told` lists the peers that were sent it. */
   #writesFound = 0;
   readonly #told = new Set<MemberId>();
   /**
@@ -57,7 +57,7 @@ export class WriteCounts {
    */
   readonly #forgetful = new Set<MemberId>();
   #isSaved = true;
-  /** True while a save is in progress. A save may outlast the interval, and two writes of the file must not overlap. */
+  /** True while the peers' write counts are being saved. Prevents a second save from overlapping a slow one. */
   #isSaving = false;
   #saving: Promise<void> = Promise.resolve();
   #cancel: Cancel = () => {};

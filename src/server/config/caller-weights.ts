@@ -5,8 +5,8 @@ import { callerAt, isCaller } from '../../wire/names/callers.ts';
 import { integer, type Kind } from './kinds.ts';
 
 /**
- * Parses a caller's weight, from 1 to 1000. The log format would allow higher weights, but they are not needed: a
- * caller of weight 1000 already gets 99.9 % of the capacity when it competes with a caller of weight 1.
+ * Parses a caller's weight (its relative share of the node's capacity), from 1 to 1000. Higher weights are not needed:
+ * a caller of weight 1000 already gets 99.9 % of the capacity when it competes with a caller of weight 1.
  */
 const weight = integer('count', 1, 1_000);
 const RULE =

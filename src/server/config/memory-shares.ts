@@ -13,12 +13,12 @@ const MIB = 1_024 * 1_024;
 /** The memory of an idle node: Node.js, its code and LevelDB. */
 const IDLE_BYTES = 96 * MIB;
 
-/** The minimum memory of a node whose values are limited to `SMALL_VALUE_BYTES`. */
+/** The least memory that a node needs if no stored value may be larger than `SMALL_VALUE_BYTES`. */
 const SMALLEST_BYTES = 128 * MIB;
 const SMALL_VALUE_BYTES = 64 * 1_024;
 /**
- * The extra bytes of memory that a node needs for each byte of `valueBytesMax` above `SMALL_VALUE_BYTES`. A written
- * value is in many buffers at once: for the client connection, the log, LevelDB and the other nodes.
+ * If the size limit for values (`valueBytesMax`) exceeds `SMALL_VALUE_BYTES`, each extra byte needs this many bytes of
+ * memory. A value that is being written is in many buffers at once: for the client, the log, LevelDB and the peers.
  */
 const FOR_EACH_VALUE_BYTE = 128;
 

@@ -50,7 +50,7 @@ export interface NodeSettings {
    * Infinity means no limit.
    */
   readonly memoryBytes: number;
-  /** The part of `memoryBytes` that may hold values. Values beyond it move to a scratch file. */
+  /** The memory for stored values, in bytes; a part of `memoryBytes`. Further values move to a temporary file. */
   readonly memoryBudgetBytes: number;
   readonly history: HistoryKept;
   /** The minimum number of bytes that are appended to the log between two snapshots. */

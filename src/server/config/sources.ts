@@ -72,8 +72,8 @@ export class GivenSettings {
 
   /**
    * Adds the settings from environment variables. An empty variable counts as not set, because container definitions
-   * often have empty variables. Unknown variables are ignored unless they look like a misspelt setting, because
-   * Kubernetes creates QUORATE_PORT and others for a service named quorate.
+   * often have empty variables. An unknown QUORATE_ variable is an error only if it looks like a misspelt setting.
+   * Others are ignored, because Kubernetes itself creates variables such as QUORATE_PORT for a service named quorate.
    */
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {
     for (const { key } of SETTINGS) {
@@ -110,7 +110,7 @@ export class GivenSettings {
     throw badValue(setting.key, given, parsed.rule);
   }
 
-  /** Like `take`, for required settings. */
+  /** Returns the validated value of the setting, or its default. Throws CONFIG_INVALID if there is neither. */
   require<T>(setting: Setting<T>): T {
     const value = this.take(setting);
     if (value !== undefined) return value;

@@ -5,8 +5,8 @@ import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 
 export interface AuditRecord {
   /**
-   * `admin`: an action that affects other callers or the cluster. `refused`: the caller lacks a right. `write`: a write
-   * to keys in `auditWrites`.
+   * The category of the record. `admin` is an action that affects other callers or the cluster. `refused` is a request
+   * for which the caller lacks a right. `write` is a write to a key that the setting `auditWrites` selects.
    */
   readonly audit: 'admin' | 'refused' | 'write';
   /** The caller that made the request. `*` marks a summary record for several callers. */

@@ -22,8 +22,8 @@ const QUIET_MS = 1_000;
  */
 const MADE_UP_MS = 2_000;
 /**
- * The longest time that a throttled snapshot may take, in seconds; the rate is raised for large snapshots. The limit
- * exists because history must stay in memory until the snapshot has written it.
+ * The longest time that writing a throttled snapshot may take, in seconds; a large snapshot gets a higher rate. The
+ * time is limited because old revisions cannot be freed from memory until the snapshot has written them.
  */
 const DONE_WITHIN_S = 15 * 60;
 

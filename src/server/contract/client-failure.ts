@@ -6,11 +6,13 @@ import type { LeaderView } from './leader-view.ts';
 
 /**
  * The retry delay that is suggested to clients, by error code. The delay for OVERLOADED is short because queues drain
- * quickly. The delay for NO_SPACE matches the check of free disk space, which runs once a second.
+ * quickly. The delay for NO_SPACE is one second because the node checks its free disk space once a second.
  */
 const RETRY_AFTER_MS: Partial<Record<ErrorCode, Millis>> = { OVERLOADED: 50, NO_SPACE: 1_000 };
 
-/** The description of a failed request. `more` has error details in addition to the leader and the retry delay. */
+/**
+ * Describes why a request failed. `more` holds extra error details; `clientFailure` adds the leader and retry delay.
+ */
 export type Why = readonly [code: ErrorCode, message: string, outcome: Outcome, more?: ErrorDetails];
 
 /**

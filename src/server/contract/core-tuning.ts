@@ -32,13 +32,13 @@ export const CORE_LIMITS: AllTuning = {
    */
   commitDelayMs: 3,
   /**
-   * To confirm a linearizable read, the leader first contacts only a quorum, and contacts the other followers after
-   * this delay. The delay is several times the usual response time, so it rarely expires, yet it adds little to a read.
+   * To confirm a linearizable read, the leader first contacts only a quorum. If the read is still unconfirmed after
+   * this delay, it contacts the other followers too. The delay is several times a follower's usual response time.
    */
   readHedgeMs: 5,
   /**
-   * The maximum number of unacknowledged appends to one follower. This is enough for a round trip at full load, plus
-   * one event-loop turn on each of the two nodes. If appends are lost, the next heartbeat detects the loss.
+   * The maximum number of unacknowledged appends to one follower. At full load, the leader sends no more than this
+   * during one round trip, including processing on both nodes. If appends are lost, the next heartbeat detects that.
    */
   windowMessages: 64,
   windowBytes: 2 * 1024 * 1024,
@@ -58,8 +58,8 @@ export const CORE_LIMITS: AllTuning = {
    */
   stepsPerTurn: 2_048,
   /**
-   * The size limit for uncommitted entries in the log. It must be the same on all nodes and cannot depend on their
-   * memory, because a node that catches up refuses a log with more uncommitted data than its own limit.
+   * The size limit for uncommitted entries in the log. It must be the same on all nodes, whatever their memory. A
+   * follower with a lower limit than the leader's could refuse the entries that it needs to catch up.
    */
   uncommittedBytesMax: 64 * 1024 * 1024,
   /**
@@ -69,9 +69,8 @@ export const CORE_LIMITS: AllTuning = {
   tailBytesMax: 16 * 1024 * 1024,
   checkInvariants: 'cheap',
   /**
-   * The node adapts its limits of open (unanswered) reads and open writes to the load, but never lowers them below this
-   * number. Any machine can handle this many requests. The number also lets two busy clients each have their maximum of
-   * requests in flight.
+   * The lower bound for the node's limits of open (unanswered) reads and open writes, which adapt to the load. Any
+   * machine can handle this many requests.
    */
   openMin: 512,
   /**

@@ -40,8 +40,8 @@ export class NewestDate {
   /** The date of the newest record, in milliseconds since 1970; 0 if there is no record. */
   get date(): number {
     const state = this.#state();
-    // Return the cached date while a log entry is partly applied: a query would have to finish that entry first, which
-    // may take long.
+    // A large log entry is applied over several event-loop turns (`isUnfinished`). Return the cached date meanwhile,
+    // because a query would block until the rest of that entry is applied.
     if (state === undefined || state.isUnfinished) return this.#date;
     const newest = { ...allDated(this.#prefix), limit: 1, reverse: true };
     const found = state.query(newest, { pageRecordsMax: 1, pageBytesMax: 1 });

@@ -10,8 +10,8 @@ export function asQuorateError(cause: unknown): QuorateError {
 
 /** Converts an exception from the node's event loop into the error with which the node stops. */
 export function brokenInvariant(error: unknown): QuorateError {
-  // Pass a QuorateError on unchanged. It reports an I/O failure and not a bug: a value that was moved to disk could not
-  // be read back.
+  // A QuorateError from the event loop is an I/O failure, such as a failed read of a value that was moved to disk.
+  // Return it unchanged; only other errors are reported as bugs.
   if (QuorateError.is(error)) return error;
   const message = error instanceof Error ? error.message : String(error);
   return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });

@@ -27,10 +27,9 @@ export class LeaderView {
   #linksEver = 0;
 
   /**
-   * The first sequence number for the batches of requests that this node forwards to the leader. It must exceed all
-   * numbers used earlier, because the consensus core can restart within one process and then still receive answers to
-   * older batches. The clock's milliseconds times 1000 meet that condition: a node sends fewer than 1000 batches per
-   * millisecond.
+   * The first sequence number for the batches of requests that this node forwards to the leader. The consensus core can
+   * restart within one process and then receive answers to older batches, so numbers must never be reused. Starting at
+   * 1000 times the clock's milliseconds ensures that, because a node sends fewer than 1000 batches per millisecond.
    */
   readonly firstBatch: number;
 
@@ -64,8 +63,8 @@ export class LeaderView {
   }
 
   /**
-   * True if this node leads or is connected to the leader. Knowing a leader is not enough: a learner never starts an
-   * election, so it may still remember a leader that has removed it.
+   * True if this node is the leader or is connected to it. The connection matters for a learner that was removed: it
+   * never starts an election, so it would otherwise believe forever that it has a leader.
    */
   get isLed(): boolean {
     return this.isLeader || this.reachableLeader !== null;

@@ -25,7 +25,9 @@ export type LoopEvent =
       readonly caller: Caller;
       /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
       readonly address?: string | undefined;
-      /** True for a client in the same process. It cannot vanish unnoticed, so no idle timeout applies to it. */
+      /**
+       * True for a client in the same process. No idle timeout applies, because its connection cannot fail silently.
+       */
       readonly isLocal?: boolean | undefined;
     }
   | {
@@ -80,14 +82,14 @@ export interface AnswerMemory {
 export interface LoopPorts {
   persist(write: Write): void;
   fetch(fetch: Fetch): void;
-  /** The membership has changed. The node must store it before the next write reaches the disk. */
+  /** Reports a change of membership. The node updates its peer connections, and stores a committed membership. */
   members(change: MembersInForce): void;
   /** The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly. */
   lacks(leader: MemberId): void;
   toPeer(peer: MemberId, message: PeerMessage): void;
   toClient(connection: ConnectionId, message: ServerMessage): void;
   readonly answerMemory: AnswerMemory;
-  /** Closes the connection after everything was sent. */
+  /** Closes a client connection after its queued messages have been sent. */
   closeClient(connection: ConnectionId): void;
   stopped(): void;
   /**
@@ -134,7 +136,7 @@ export interface NodeLoopOptions {
    */
   readonly electionTimeoutMaxMs: Millis;
   readonly meters: Meters;
-  /** @default null: every caller may do everything */
+  /** The access rules. @default null: every caller may do everything */
   readonly rules?: AccessRules | null;
   /**
    * The keys whose writes are in the audit trail.

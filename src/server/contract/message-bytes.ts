@@ -73,8 +73,8 @@ function recordsOfReply(reply: Reply): readonly (KvRecord | null)[] {
 }
 
 /**
- * Returns the records in a failure. A CONFLICT contains the key's current record, which must be counted, because it may
- * be large and go to many clients at once.
+ * Returns the records that a failure contains, so that their size is counted. A CONFLICT contains the key's current
+ * record, which may be large and may go to many clients at once.
  */
 function recordsOfFailure(failure: Failure): readonly (KvRecord | null)[] {
   if (failure.code === 'TXN_FAILED') return recordsOfFailure(failure.cause);

@@ -33,7 +33,7 @@ export interface WriteRequest extends RequestHead {
   readonly sequence: number;
   /** The operation as the client encoded it. It has already been validated. */
   readonly operation: Bytes;
-  /** True if the write may still take effect: it may be in some leader's log, and is not known to be lost. */
+  /** True if the write may still take effect: it may have reached a leader's log, and no answer has ruled that out. */
   mayApply: boolean;
 }
 
@@ -97,7 +97,7 @@ export function readRequest({ connection, caller }: Sender, message: ReadMessage
  */
 const LOOK_EVERY_MS = 5;
 
-/** The estimated memory of a request without its operation. */
+/** The estimated memory of a request in bytes, excluding its encoded write operation or its query. */
 const REQUEST_OVERHEAD_BYTES = 256;
 
 /** The load of one caller: its weight, its connections with open requests, and the memory of those requests. */
@@ -177,8 +177,9 @@ export class RequestTable {
   }
 
   /**
-   * Returns a connection's fair share of `of`, the node's limit of open requests. The limit is divided among the active
-   * callers by weight. Each caller's part is then divided equally among that caller's active connections.
+   * Returns how many open requests a connection may have as its fair share of the node's limit (the parameter `of`).
+   * The limit is divided among the active callers by weight. Each caller's part is then divided equally among that
+   * caller's active connections.
    */
   fairShare({ connection, caller }: Sender, of: number): number {
     const busy = this.#busy.get(caller)?.connections ?? 0;

@@ -51,8 +51,9 @@ export class Drills {
   readonly #node: DrilledNode;
   readonly #newest: NewestDate;
   /**
-   * When the injected fault ends, on this node's monotonic clock. Further drills are refused until then. Checking for
-   * leadership is not enough, because an isolated node may still believe that it leads.
+   * When the injected fault ends, on this node's monotonic clock. Further drills (failover tests) are refused until
+   * then. Without this, a node that a drill has isolated could accept another drill, because it may still act as
+   * leader.
    */
   #struckUntil: Millis = 0;
 

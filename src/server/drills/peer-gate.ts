@@ -20,7 +20,7 @@ export class PeerGate {
     });
   }
 
-  /** Registers a connection from another node. Returns false if it was refused. */
+  /** Registers a peer connection. While a drill isolates this node, closes the connection and returns false. */
   letsIn(socket: FrameSocket): boolean {
     if (this.#isShut) socket.terminate();
     else this.#keep(socket);
@@ -28,9 +28,8 @@ export class PeerGate {
   }
 
   /**
-   * Registers an outgoing peer connection. While a drill isolates this node, the connection is closed right after it
-   * has opened. It is not closed sooner, because an aborted connection attempt would be reported as an error of the
-   * peer.
+   * Registers an outgoing peer connection. While a drill (a failover test) isolates this node, the connection is closed
+   * right after it has opened. Aborting the connection attempt instead would be reported as an error of the peer.
    */
   watched(socket: DialledSocket): DialledSocket {
     socket.on('open', () => void this.letsIn(socket));

@@ -4,7 +4,10 @@ import type { Millis } from '../../raft/contract/types.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 
-/** A follower that lags by more log entries than this prevents a drill. Even a busy cluster has fewer in transit. */
+/**
+ * A drill (a failover test) is refused if a follower lags by more log entries than this. A healthy follower lags less,
+ * even in a busy cluster.
+ */
 const ENTRIES_BEHIND_MAX = 1_000;
 const SURVIVES_ONE = 3;
 

@@ -20,7 +20,7 @@ export const ALL_DRILLS = allDated(DRILLS_PREFIX);
 /** The part of a drill's record that the node writes. The client adds its measurements later. */
 export interface DrillFacts {
   readonly fault: FaultName;
-  /** The node that fails. */
+  /** The name of the node into which the fault is injected. */
   readonly node: string;
   readonly term: number;
   readonly forMs: Millis;

@@ -27,8 +27,8 @@ export class LeaderReports {
   #told: { readonly leader: string; readonly term: Term } | null = null;
   #lostAt: Millis | null = null;
   /**
-   * True during a leadership transfer. A transfer that spans more than one Raft term has failed, and counts as a lost
-   * leader.
+   * True during a leadership transfer. If the transfer fails and an ordinary election follows, this becomes false and
+   * the leader is reported as lost.
    */
   #isHandover = false;
   #changes: readonly { readonly change: Omit<LeaderChange, 'msAgo'>; readonly at: Millis }[] = [];

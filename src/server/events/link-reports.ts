@@ -3,8 +3,8 @@ import type { LinkWarning } from '../../transport/index.ts';
 import type { Logger } from '../contract/logger.ts';
 
 /**
- * How long a warning about two processes with the same id stays in the status. The transport repeats the warning every
- * 30 s while it is true.
+ * How long the node's status keeps showing that two processes use the same node id. While the conflict lasts, the
+ * transport repeats its warning every 30 s, which restarts this time.
  */
 const HOLDS_MS = 60_000;
 

@@ -3,8 +3,8 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { Logger } from '../contract/logger.ts';
 
 /**
- * The number of events that are kept; together they need at most 50 KB. This covers an hour or more, because a failover
- * logs about ten lines and a persistent problem logs two warnings a minute.
+ * The number of log lines that are kept for the dashboard; together they need at most 50 KB. They usually cover an hour
+ * or more: a failover logs about ten lines, and a persistent problem logs two warnings a minute.
  */
 const EVENTS_MAX = 256;
 

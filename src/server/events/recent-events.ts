@@ -17,7 +17,8 @@ import { RequestLoad, type LoadSample } from './request-load.ts';
 /** The response of `/v1/events`. Times are relative to the start of the node, because the wall clock may be wrong. */
 export interface RecentPast {
   /**
-   * The milliseconds since the node was started. A client that passes this as the next `sinceMs` gets every event once.
+   * The milliseconds since the node was started. A client passes this value as `sinceMs` in its next request, so that
+   * it neither misses nor repeats an event.
    */
   readonly uptimeMs: Millis;
   readonly events: readonly NodeEvent[];

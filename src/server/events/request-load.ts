@@ -69,7 +69,10 @@ function totals({ cumulative, count }: Histogram): readonly number[] {
   return [...cumulative, count];
 }
 
-/** Returns the increase in each bucket, without empty ones at the end. */
+/**
+ * Returns how many requests each latency bucket gained between two readings of a cumulative histogram. Empty buckets at
+ * the end are omitted.
+ */
 function between(before: readonly number[], after: readonly number[]): readonly number[] {
   const added = after.map((total, place) => total - (before[place] ?? 0));
   const each = added.map((upTo, place) => upTo - (added[place - 1] ?? 0));

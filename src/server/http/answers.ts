@@ -74,7 +74,7 @@ function headersOf(type: string): OutgoingHttpHeaders {
   return { 'content-type': type, 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 }
 
-/** Codes that are not listed have the status 500. */
+/** The HTTP status for each error code. Codes that are not listed have the status 500. */
 const HTTP_STATUS: Partial<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
   PERMISSION_DENIED: 403,

@@ -13,7 +13,7 @@ const FILES: Readonly<Record<string, { readonly name: string; readonly type: str
   '/dashboard/icon.svg': { name: 'icon.svg', type: 'image/svg+xml' },
 };
 
-/** These files contain nothing about the cluster, so they need no authentication. */
+/** The paths of the dashboard's static files. They contain no cluster data, so they need no authentication. */
 export const DASHBOARD_PATHS = Object.keys(FILES);
 
 /**

@@ -21,7 +21,7 @@ export interface HttpNode {
   readonly bodies: HttpBodies;
   /**
    * Throws PERMISSION_DENIED if the caller lacks the right `need`. `operation` names the request in the audit trail.
-   * Routes that read or write keys need not call this, because the node's event loop checks their rights.
+   * Routes that read or write keys skip this call, because the node's event loop checks the rights for those requests.
    */
   require(need: Need, operation: string): void;
   /** Adds an administrative action of the caller to the audit trail. */

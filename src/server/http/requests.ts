@@ -35,7 +35,9 @@ interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
 export interface HttpOwner extends Pick<DrilledNode, 'faults'> {
   /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
   core(): (HttpCore & ReturnType<DrilledNode['core']>) | null;
-  /** Begins to add or remove a member. Returns false if nothing has to change. Called only while there is a core. */
+  /**
+   * Begins to add or remove a member. Returns false if nothing has to change. Called only while `core()` is not null.
+   */
   changeMembers(wish: MemberWish): boolean;
   nextId(): ConnectionId;
   status(): NodeStatus;
@@ -75,7 +77,7 @@ export class HttpRequests
   readonly #open = new Map<ConnectionId, OpenRequest>();
   readonly #backups: NewestDate;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
-  /** True once the node is stopping. New requests are then refused, because the listener stays open a moment longer. */
+  /** True once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
   #isStopped = false;
 
   constructor(owner: HttpOwner, limits: NodeLimits, bodies: HttpBodies) {
@@ -91,7 +93,7 @@ export class HttpRequests
     });
   }
 
-  /** Returns the functions that the routes of one request use. */
+  /** Returns the interface through which an HTTP route acts on the node on behalf of `caller`. */
   askedBy(caller: Caller, address?: string): HttpNode {
     return {
       caller,
@@ -143,8 +145,8 @@ export class HttpRequests
   }
 
   /**
-   * Sends a request to the loop, which answers by the request's deadline. If the client disconnects first, the request
-   * is abandoned.
+   * Sends a request to the node's event loop, which answers by the request's deadline. If the client disconnects first,
+   * the request is abandoned.
    */
   async submit(
     message: Extract<ClientMessage, { type: 'read' | 'write' }>,
@@ -189,7 +191,7 @@ export class HttpRequests
     return this.#core();
   }
 
-  /** Abandons the request of a response that has closed. Does nothing if the request was already answered. */
+  /** Abandons an HTTP request whose client has disconnected. Does nothing if the request was already answered. */
   #hungUp(connection: ConnectionId): void {
     const open = this.#open.get(connection);
     if (open === undefined) return;

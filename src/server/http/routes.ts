@@ -59,7 +59,7 @@ export async function serveHttp(
 async function answer(request: IncomingMessage, response: ServerResponse, node: HttpNode): Promise<void> {
   try {
     const url = new HttpTarget(request.url ?? '/');
-    // The listener has accepted the page's origin, so the page may read the response.
+    // Allow the calling web page to read the response (CORS). The listener has already checked the page's origin.
     const { origin } = request.headers;
     if (origin !== undefined) response.setHeader('access-control-allow-origin', origin);
     if (origin !== undefined && request.method === 'OPTIONS') return sendMayRead(response);
@@ -86,8 +86,8 @@ interface Order {
   readonly method: 'GET' | 'POST';
   readonly need: Need;
   /**
-   * Returns the target to name in the audit record, or null if the route must not write an audit record. No record is
-   * needed if the request changes nothing, or if the node's event loop already audits the request.
+   * Returns the target of the action, such as a node name, for the audit record. Returns null to skip the record,
+   * because the request changes nothing or because the node's event loop already audits it.
    */
   readonly target: (url: HttpTarget) => string | null;
   readonly serve: (response: ServerResponse, url: HttpTarget, node: HttpNode) => void | Promise<void>;
@@ -165,9 +165,9 @@ async function serveOrder(
  * Refuses an administrative request that has the wrong method or lacks `ORDER_HEADER`. Returns true if it refused.
  *
  * The header prevents cross-site request forgery. A web page can make a browser send GET and POST requests to any
- * address, but a custom header needs a CORS preflight, which the node refuses. Checking the browser's own headers is
- * not enough: browsers omit `Origin` for a GET, and omit `Sec-Fetch-Site` for plain HTTP addresses other than
- * localhost.
+ * address. A custom header, however, needs the node's permission in a CORS preflight, and the node never grants it for
+ * this header. Checking the browser's own headers is not enough: browsers omit `Origin` for a GET, and omit
+ * `Sec-Fetch-Site` for plain HTTP addresses other than localhost.
  */
 function refuseOrder(
   { method, headers }: IncomingMessage,
@@ -269,8 +269,8 @@ export function notReady(status: Readiness, maxLagMs: number | null): string | n
     return `the leader was last heard ${status.leaderHeardMsAgo} ms ago`;
   const lag = status.commitIndex - status.appliedIndex;
   if (lag <= 0) return null;
-  // An empty state digest means that the state machine is in the middle of an operation on many keys. Report that lag
-  // with a separate message, because it resolves by itself and normally affects all nodes at once.
+  // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its
+  // own message, because it ends by itself and normally affects all nodes at once.
   return status.digest === ''
     ? `${lag} entries wait until an operation on many keys is done`
     : `${lag} entries behind`;

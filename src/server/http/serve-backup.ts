@@ -19,9 +19,9 @@ import type { HttpNode } from './http-node.ts';
 const SIGN_OF_LIFE_MS = 1_000;
 
 /**
- * The minimum download rate of a backup, 34 KiB a second on average. Slower clients are disconnected, because only a
- * few snapshots can be open at once. The interval is long because the kernel's socket buffers accept several megabytes
- * at once, and then nothing until the client has read most of them.
+ * The minimum download rate of a backup: 4 MiB in two minutes. Slower clients are disconnected, because only a few
+ * snapshots can be open at once. The interval is long because progress is visible only in bursts: the kernel buffers
+ * several megabytes at once, and accepts more only when the client has read most of them.
  */
 const MINIMUM_PACE: MinimumPace = { bytes: 4 * 1024 * 1024, everyMs: 120_000 };
 

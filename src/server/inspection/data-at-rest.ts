@@ -44,9 +44,9 @@ function noDataDirectory(folder: string): QuorateError {
 }
 
 /**
- * Like `enterDirectory`, with one exception. A node moves unusable data aside and then rejoins its cluster
- * (storage/directory/replacement.ts). If the node has not rejoined yet, this function opens the old data instead,
- * because that data may be the last copy in the cluster.
+ * Opens the data directory of a stopped node, like `enterDirectory`. A node that finds its data unusable moves the data
+ * aside and rejoins its cluster (storage/directory/replacement.ts). If the node has not rejoined yet, this function
+ * opens the moved data instead, because that may be the last copy in the cluster.
  */
 export async function enterLastData(folder: string): Promise<PlaceAtRest> {
   const place = await enterDirectory(folder);

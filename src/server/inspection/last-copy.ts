@@ -30,15 +30,14 @@ export interface LastCopy {
   readonly machine: StateMachine;
   readonly origin: Pick<SnapshotFacts, 'clusterId' | 'last' | 'term' | 'membership'>;
   /**
-   * The commit index that the node last stored on disk; the true one may be higher. `machine` has the whole log
-   * applied, even beyond this index, because the leader may have committed those entries and acknowledged them to
-   * clients without this node recording it.
+   * The commit index that the node last stored on disk; the true one may be higher. The leader may have committed later
+   * entries and acknowledged them to clients. So `machine` has the whole log applied, even beyond this index.
    */
   readonly committedIndex: LogIndex;
   /**
-   * Describes damage that was ignored because no entry appears to be lost. Lost entries are detected from the log's
-   * metadata and from the watermark file, which counts the durable writes to the log. That count may lag by a few
-   * writes.
+   * Describes damage that was ignored because no log entry appears to be lost. A loss is detected by comparing the
+   * log's metadata with the watermark file, which counts the durable writes to the log. That file may lag by a few
+   * writes, so a loss of the very last writes can go unnoticed.
    */
   readonly passedOver: readonly string[];
 }

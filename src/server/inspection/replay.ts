@@ -47,8 +47,8 @@ export async function replay(place: PlaceAtRest, beyond: boolean): Promise<Repla
   });
   await snapshots.load(true);
   const { machine, last } = await restoreState(snapshots, state?.base.index ?? 0, offline(tmpdir()), warn);
-  // A snapshot that conflicts with the log was fetched from a peer to replace that log. Ignore the log, because the
-  // node would delete it at its next start (log-joining.ts).
+  // If the snapshot conflicts with the log, the node had fetched the snapshot from a peer to replace that log. Ignore
+  // the log then, because the node would delete it at its next start (log-joining.ts).
   if (await standsInPlaceOf(last, engine))
     return { machine, snapshotIndex: last.index, committedIndex: last.index, lastIndex: last.index, damage };
   const committedIndex = Math.max(last.index, state?.commitHint ?? 0);

@@ -16,7 +16,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { HostClock, ScrubPace } from '../contract/host.ts';
 
 export const SCRUB_PACE: ScrubPace = {
-  /** The scrubber's read rate. Even a slow disk can read 25 times as fast. */
+  /** How fast the scrubber (a background check for damaged data) reads. Even a slow disk is 25 times as fast. */
   bytesPerSecond: 4 * 1024 * 1024,
   firstMs: 60_000,
   everyMs: 3_600_000,

@@ -12,10 +12,13 @@ import type { LogIndex, MemberId, Position } from '../../raft/contract/types.ts'
 import { nameOf } from '../../wire/names/member-id.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 
-/** The number of digests kept for each voter, about one a second. A node that lags further is not compared. */
+/**
+ * The number of recent state digests that are kept for each voter. A node computes about one digest a second, so the
+ * state of a node that lags by more than this many seconds is not compared.
+ */
 const KEPT = 32;
 /**
- * How long this node waits for its peers' state digests of an entry: until it has computed this many newer digests
+ * This node stops waiting for its peers' state digests of a log entry once it has computed this many newer digests
  * itself. A node computes about one digest a second.
  */
 const WAITED_FOR = 5;
@@ -114,7 +117,8 @@ export class StateComparison {
   }
 
   /**
-   * Compares the voters' digests at `index` and reports the result. With `isLate`, does not wait for missing digests.
+   * Compares the voters' state digests at `index` and reports the result. `isLate` means that the wait for missing
+   * digests is over, so a mismatch is reported even if no state has a majority.
    */
   #judge(index: LogIndex, isLate: boolean): void {
     const { self, isWrong } = this.#options;

@@ -111,8 +111,8 @@ export class StateGuard {
   }
 
   /**
-   * Called when the `NodeCore` has stopped. Ends the quarantine of a wrong state, because the next core loads a new
-   * state machine.
+   * Called when the consensus core has stopped. Forgets that its state machine was wrong, because the next core loads a
+   * new state machine.
    */
   closed(): void {
     this.halt();
@@ -126,7 +126,7 @@ export class StateGuard {
   }
 
   digested: StateComparison['digested'] = (at, digest) => {
-    // A state that is known to be wrong is not compared any more.
+    // Skip the comparison with other nodes if this node's state is already known to be wrong.
     if (!this.isQuarantined) this.#comparison.digested(at, digest);
   };
 

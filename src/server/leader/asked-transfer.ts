@@ -13,8 +13,8 @@ import type { SpaceKeeper } from '../space/space-keeper.ts';
 import type { TransferRequest } from '../contract/loop-io.ts';
 
 /**
- * The most committed entries that the target of a transfer may lack. A healthy follower under full load lacks a few
- * dozen, and gets them within milliseconds.
+ * A leadership transfer is refused if the target lacks more committed entries than this. A healthy follower under full
+ * load lacks a few dozen, and gets them within milliseconds.
  */
 const BEHIND_MAX = 1_000;
 /**
@@ -43,8 +43,8 @@ export class AskedTransfer {
   readonly #silentMsMax: Millis;
   readonly #asked = new Map<Ref, Asked>();
   /**
-   * Transfer requests that the Raft core has finished with, but whose clients still wait for an answer. They are
-   * answered once the next leader is known; the target may still be running its election.
+   * Requests for a leadership transfer that the Raft core has finished, but that are not answered yet. The target may
+   * still be running its election, so the answer waits until the next leader is known.
    */
   readonly #undecided = new Set<Asked>();
   #nextRef = FIRST_REF;

@@ -16,8 +16,8 @@ import { peekClusterTime } from '../../wire/log/envelope.ts';
  */
 export class ClusterClock {
   /**
-   * The highest cluster time in the log at startup (`stamp`), and the last index of that log (`through`). Becomes null
-   * once the log is applied up to `through`.
+   * Describes the log as it was at startup: `stamp` is its highest entry timestamp (cluster time), and `through` is its
+   * last index. Becomes null once the log is applied up to `through`.
    */
   #stored: { readonly stamp: Millis; readonly through: LogIndex } | null;
   /** The cluster time (`stamp`) of each entry that is not applied yet, in log order. */
@@ -57,7 +57,7 @@ export class ClusterClock {
   /** Forgets the cluster times of the entries from index `from` on, which were truncated from the log. */
   truncated(from: LogIndex): void {
     while ((this.#tail.at(-1)?.index ?? 0) >= from) this.#tail.pop();
-    // If the truncation reaches into the log that was loaded at startup, lower the recorded end of that log.
+    // If the truncation removes entries that were already in the log at startup, lower the last index of those entries.
     if (this.#stored !== null && this.#stored.through >= from) {
       this.#stored = { stamp: this.#stored.stamp, through: from - 1 };
     }

@@ -17,10 +17,10 @@ import type { LeaderView } from '../contract/leader-view.ts';
 
 export const LOOK_EVERY_MS = 50;
 /**
- * The most leases, and the most keys, that expire in one log entry. A single lease always expires as a whole, however
- * many keys it has. The limit is high because each entry costs a commit, which is slow on a busy disk. With this limit,
- * 20,000 leases with one key each need five entries. A client's write waits for at most one expiry entry
- * (writes/write-batches.ts).
+ * Limits the size of one log entry that expires leases: the number of leases plus the number of their keys. A single
+ * lease always expires as a whole, however many keys it has. The limit is high because each entry costs a commit, which
+ * is slow on a busy disk. For example, 20,000 leases with one key each need five entries. A client's write waits for at
+ * most one such entry (writes/write-batches.ts).
  */
 const LEASES_AT_ONCE = 8_192;
 const SESSIONS_AT_ONCE = 256;
@@ -52,8 +52,9 @@ export class DeadlineKeeper {
   #term: Term | null = null;
   #lookAt: Millis = 0;
   /**
-   * True if the last expiry check ran late and was therefore skipped: lease renewals may be waiting unread in the
-   * sockets. Two checks in a row are never skipped, because on some machines every check runs late.
+   * True if the last check for expired leases ran late and was skipped. After a delay, lease renewals may be waiting
+   * unread in the sockets, and must be read first. The next check always runs, because on some machines every check is
+   * late.
    */
   #listens = false;
 
@@ -94,8 +95,9 @@ export class DeadlineKeeper {
     if (term === null) return;
     const { appliedIndex, isUnfinished } = this.#machine;
     if (isUnfinished) {
-      // Postpone the expiry check while a long entry is being applied. Move its due time too, because a late check
-      // is skipped to give unread lease renewals time. Here that is not needed: the node keeps reading its sockets.
+      // Postpone the check for expired leases while a large log entry is being applied. Also move the check's due time
+      // (`#lookAt`), so that the check does not count as late afterwards. A late check is skipped in case lease
+      // renewals are still unread, but the node keeps reading its sockets while it applies the entry.
       this.#lookAt = Math.max(this.#lookAt, now);
       return;
     }

@@ -15,8 +15,8 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 
 /**
- * The most events of compacted history that are freed in one event-loop turn. Freeing one event takes about 0.1 µs, so
- * the total is about the cost of one request.
+ * The maximum number of compacted key changes (history events) that are freed in one event-loop turn. Freeing one takes
+ * about 0.1 µs, so the total is about the cost of one request.
  */
 export const EVENTS_PER_TURN = 1_000;
 /**
@@ -25,8 +25,8 @@ export const EVENTS_PER_TURN = 1_000;
  */
 const PIECE_EVERY_MS = 1;
 /**
- * How often the leader checks whether to compact the history. It matches the interval at which the state machine
- * records which revision was current (kv/history/revision-times.ts).
+ * How often the leader checks whether to compact the history. Checking more often would gain little, because the state
+ * machine records the time of revisions only at this interval (kv/history/revision-times.ts).
  */
 const DECIDE_EVERY_MS = 10_000;
 /**

@@ -22,11 +22,11 @@ export class LostTime {
   readonly #clock: ClusterClock;
   readonly #electionTimeoutMaxMs: Millis;
   /**
-   * The time from which the event loop's lateness is measured. It is the wake-up time that the loop last requested. If
-   * an event has arrived since that request, it is the time of the latest event.
+   * When the event loop was expected to run; a later run means that the process was delayed. This is the wake-up time
+   * that the loop last requested, or the time of the latest event if one has arrived since.
    */
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
-  /** Delays before this time have already been subtracted from cluster time. */
+  /** Up to this time, all periods in which the leader could not commit have been subtracted from cluster time. */
   #settledAt: Millis;
   /** When the leader last heard from a quorum. Cached, and refreshed only once it is older than an election timeout. */
   #quorumHeardAt: Millis;

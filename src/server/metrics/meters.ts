@@ -27,7 +27,7 @@ export class Meters {
   readonly logWrites = new Histogram();
   /** The durations of the most recent log writes, including the sync. */
   readonly syncs = new RecentTimes();
-  /** How late the event loop ran its timers. */
+  /** Recent delays of the event loop's wake-up timer: the time at which it fired minus the planned time. */
   readonly wakes = new RecentTimes();
   readonly stages: StageClock;
   readonly #refusals = new Map<ErrorCode, number>();
@@ -67,7 +67,7 @@ export class Meters {
     if (this.#channel?.hasSubscribers === true) this.#channel.publish({ code });
   }
 
-  /** A failed transaction counts under the code of the step that failed. */
+  /** Counts a failed operation by error code. For a transaction, uses the code of the operation in it that failed. */
   failed(failure: Failure): void {
     this.refused(failure.code === 'TXN_FAILED' ? failure.cause.code : failure.code);
   }

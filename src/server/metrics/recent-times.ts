@@ -1,8 +1,8 @@
 import type { Millis } from '../../raft/contract/types.ts';
 
 /**
- * The number of samples kept: enough that a single slow one does not change the median, and few enough that the median
- * shows a slow disk within seconds.
+ * The number of durations kept, such as those of disk syncs. With this many, one outlier barely moves the median, but a
+ * disk that has become slow raises it within seconds.
  */
 const KEPT = 32;
 /** Samples older than this are ignored, because the load may have changed since. */

@@ -24,7 +24,7 @@ export interface CoreEffects
   hasForgotten(by: MemberId): void;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   isInDoubt(): boolean;
-  /** Returns the last index at which a majority had the same state as this node. */
+  /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   agreedIndex(): LogIndex;
   failed(error: unknown): void;
 }

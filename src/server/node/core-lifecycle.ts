@@ -169,7 +169,7 @@ export class CoreLifecycle {
     this.#effects.flush();
   }
 
-  /** Drops the reference to the halted core, and notifies `#writeCounts` and `#guard` that the core has closed. */
+  /** Drops the halted `NodeCore`, and tells the two integrity checks (`#writeCounts`, `#guard`) to stop using it. */
   #letGo(): void {
     this.#core = null;
     this.#writeCounts.closed();
@@ -217,8 +217,8 @@ export class CoreLifecycle {
     if (this.#closed) return fetched?.machine.close();
     const { snapshots } = this.#directory;
     const warn = (message: string): void => this.#log.warn({}, message);
-    // Use the state fetched from a peer only if its snapshot is completely on disk. Otherwise load the node's previous
-    // state from disk, which leaves the node behind the leader as before.
+    // `fetched` is a state built from a peer's snapshot. Use it only if that snapshot is completely on disk. Otherwise
+    // load this node's previous state, so that the node is behind the leader as it was before the fetch.
     const isThere = fetched !== null && snapshots.manifests.some(({ last }) => isSame(last, fetched.last));
     const restored = isThere
       ? fetched

@@ -21,7 +21,10 @@ import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-stat
 import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';
 
-/** The objects from which the node's status is built. `life` is null until the node has joined its cluster. */
+/**
+ * The objects from which the node's status is built. The field `life` manages the node's Raft core and state machine,
+ * and is null until the node has joined its cluster.
+ */
 export interface StatusSources {
   readonly settings: NodeSettings;
   readonly phase: NodeStatus['phase'];

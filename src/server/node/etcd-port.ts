@@ -84,7 +84,10 @@ export class EtcdPort implements EtcdNode {
     return this.#adapter;
   }
 
-  /** Loads the adapter over several event-loop turns. A single turn for loading and the first calls took 100 ms. */
+  /**
+   * Loads the etcd adapter in steps, and lets the event loop run between them. Loading it and serving the first etcd
+   * calls without a pause blocked the loop for 100 ms.
+   */
   async #open(): Promise<EtcdAdapter> {
     const { clock, isShared, pauses, requestBytesMax } = this.#owner;
     const nextTurn = async (): Promise<void> =>

@@ -1,7 +1,7 @@
 /**
- * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the next
- * wake-up time. A timer runs the loop at that time. Nearly every call moves the wake-up time later, and the timer is
- * not reset for that. Instead, a timer that fires too early is set again.
+ * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the time at
+ * which the loop must run next. A timer wakes the loop at that time. Nearly every call postpones that time. To avoid
+ * resetting the timer so often, the driver lets it fire early and only then sets it again.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';

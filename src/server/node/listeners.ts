@@ -123,8 +123,8 @@ function peerPort(settings: NodeSettings): Omit<ListenerOptions, 'onConnection'>
 }
 
 /**
- * Returns the names that a `Host` header may contain. The peers' host names are safe to allow: they belong to nodes of
- * this cluster, so an attacker's web page cannot be served under them.
+ * Returns the names that a `Host` header may contain, as a defence against DNS rebinding. The peers' host names are
+ * safe to allow: they point to nodes of this cluster, so an attacker cannot serve a web page under them.
  */
 function allowedHosts(settings: NodeSettings): readonly string[] {
   return [...settings.allowedHosts, ...settings.peers.map(({ address }) => address.host)];
@@ -158,8 +158,8 @@ function behindTls(
 const CLIENTS_ARRIVING_MAX = 1_024;
 
 /**
- * The most TLS client connections that may be in their handshake at once. Each TLS handshake blocks the event loop for
- * a millisecond. Refused clients retry.
+ * The most TLS client connections that may be in their handshake at once. The limit is lower than without TLS, because
+ * each handshake blocks the event loop for a millisecond. Clients beyond the limit are refused and retry.
  */
 const SECURE_CLIENTS_ARRIVING_MAX = 256;
 

@@ -34,7 +34,7 @@ import { loopOptions } from './loop-options.ts';
 import { traceAnswer, tracePeerMessage, traceReceived } from './message-trace.ts';
 import { NodeLoop } from './node-loop.ts';
 
-/** With more open requests than this the node counts as busy, and the scrubber slows down its disk reads. */
+/** With more open client requests than this, the scrubber (the background check for damaged files) slows down. */
 const BUSY_REQUESTS = 64;
 
 interface NodeCoreParts {
@@ -218,8 +218,9 @@ export class NodeCore implements RunningCore {
         explain: this.#explain,
         drawName,
         roomFor: (freesBytes) => snapshotRoom(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
-        // Free space has two thresholds: a shortage begins at the lower one and ends at the higher one. `true` selects
-        // the higher one, so that the node keeps deleting unneeded files for as long as it reports a shortage.
+        // A disk shortage begins below one threshold of free space and ends above a higher one. Passing `true` compares
+        // with the higher one, so that the node keeps deleting old snapshots and log entries until the shortage has
+        // ended.
         isShort: () => isShort(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
         durableTerm: () => this.raft.status().durableTerm,
         isInDoubt: () => this.#effects.isInDoubt(),

@@ -262,7 +262,8 @@ export class NodeLoop {
       coreWakeAt = output.wakeAt;
       if (this.#applier.isBehind) break;
       if (output.apply.length === 0 && output.settled.length === 0 && output.leadership === null) break;
-      // This round produced results that may unblock the Raft core or a waiting request, so run again at once.
+      // The Raft core has just delivered entries, results or a leadership change. Handling them may have created more
+      // work, so run again at once.
       coreWakeAt = now;
     }
     if (this.#isRelyingOnLeader && !this.#leaderless.turnAway(now, this.#writes, this.#reads, this.#clients))

@@ -146,7 +146,7 @@ export class RunningNode {
     return this.#failed.promise;
   }
 
-  /** The running consensus core, which exposes more details than `status`; null while no core serves. */
+  /** The running `NodeCore` (Raft, state machine and event loop); null while this node cannot serve requests. */
   get core(): CoreLifecycle['core'] {
     return this.#life?.core ?? null;
   }
@@ -256,9 +256,8 @@ export class RunningNode {
   }
 
   /**
-   * Closes the peer connections and the core, runs `work`, and joins the cluster again. `work` updates the data
-   * directory in between: it either starts a new directory after data loss, or records that the node was admitted as a
-   * member.
+   * Closes the peer connections and the `NodeCore`, runs `work`, and joins the cluster again. `work` changes the data
+   * directory: it starts a new one after data loss, or records that the cluster has admitted this node as a member.
    */
   #beginAgain(former: Peers, work: () => Promise<void>): void {
     const [directory, life] = [this.#directory, this.#life];
@@ -350,8 +349,8 @@ export class RunningNode {
   }
 
   /**
-   * Begins a membership change. Returns false if nothing has to change or no core runs. Throws the errors of
-   * `membershipFor`.
+   * Begins a membership change. Returns false if the membership is already as requested, or if this node is not
+   * serving. Throws if `membershipFor` (cluster/changes.ts) rejects the change.
    */
   changeMembers(wish: MemberWish): boolean {
     return this.core !== null && this.#peers?.members.change(wish, this.core) === true;

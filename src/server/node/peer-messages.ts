@@ -77,8 +77,8 @@ export function receivePeerMessages(
 }
 
 /**
- * Refuses writes that a peer has forwarded while this node's Raft core is not running. Without an answer the peer would
- * wait forever, and the writes would keep counting against its limit of unanswered bytes.
+ * Refuses forwarded writes that arrive while this node's Raft core is not running. The sender limits how many bytes of
+ * forwarded writes may be unanswered, so writes that never get an answer would eventually block it.
  */
 export function turnAwayForwarded(
   messages: readonly PeerMessage[],

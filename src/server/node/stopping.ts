@@ -91,7 +91,7 @@ export class Stopping {
     this.#raft.step({ type: 'transfer', ref: TRANSFER_REF, to: null }, now);
   }
 
-  /** Handles the end of the leadership transfer: tells clients to disconnect, whether or not it succeeded. */
+  /** Handles the end of a leadership transfer. Even if the transfer has failed, tells clients to disconnect. */
   transferred({ ref, ok }: Extract<Settled, { type: 'transferred' }>, now: Millis): void {
     if (ref !== TRANSFER_REF) return;
     this.#handsOver = false;

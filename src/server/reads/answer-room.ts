@@ -20,21 +20,27 @@ import type { WaitingList } from '../contract/waiting-list.ts';
 
 const MIB = 1024 * 1024;
 /**
- * Answers below this size do not count towards the byte limits. This is safe because a client can have only a limited
- * number of open requests, so its small answers total at most 1 MiB.
+ * Answers below this size are exempt from the limits on bytes sent to clients. This is safe because each client has a
+ * limited number of open requests, so its small answers total at most 1 MiB.
  */
 const COUNTED_BYTES = 1024;
 
 export class AnswerRoom {
   readonly #turn = new TurnBytes({ all: 8 * MIB, each: MIB });
-  /** Queued reads of clients that still wait for their first answer. These clients take turns with `#others`. */
+  /**
+   * Queued reads of clients that have not been served since they began to wait. `turn` alternates between these clients
+   * and those that have been served (`#others`).
+   */
   readonly #newcomers: ReadQueues;
-  /** Queued reads of clients that already got some answers, and now wait for another turn. */
+  /** Queued reads of clients that have got some of their answers, and wait for the rest. */
   readonly #others: ReadQueues;
   /** Queued reads of slow clients: clients that have not yet consumed the answers already sent (backpressure). */
   readonly #slow = new Map<ConnectionId, WaitingList<ReadRequest>>();
   readonly #memory: AnswerMemory;
-  /** True if all waiting reads are blocked by the memory limit for answers. `lookAgain` resets it. */
+  /**
+   * True if all waiting reads are blocked, because answers that clients have not read yet use too much memory.
+   * `lookAgain` resets this flag.
+   */
   #isHeldBack = false;
 
   constructor(memory: AnswerMemory, weights?: CallerWeights) {

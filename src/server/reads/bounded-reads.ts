@@ -15,8 +15,8 @@ import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 
 /**
- * The event loop counts as late if it runs this long after the planned time. Reads are then not refused as too stale
- * yet, because the leader's answer may be waiting unread in the socket.
+ * If the event loop runs at least this late, it postpones refusing reads as too stale. The leader's reply, which could
+ * prove that this node's state is recent, may be waiting unread in the socket.
  */
 const LATE_MS: Millis = 10;
 
@@ -51,8 +51,8 @@ export class BoundedReads {
   /** When the first of the waiting reads arrived; meaningless if there are none. */
   #waitingSince: Millis = 0;
   /**
-   * True if the last `turn` that was due to refuse waiting reads as too stale held off, because the event loop ran late
-   * and the leader's answer might be unread in the socket. The flag keeps `turn` from holding off twice in a row.
+   * True if `turn` has just postponed refusing stale reads. It does so when the event loop runs late, because a reply
+   * from the leader may be waiting unread in the socket. This flag prevents two postponements in a row.
    */
   #listens = false;
   /** When the last read index request was sent; -Infinity if no answer to that request can be expected. */
@@ -94,7 +94,7 @@ export class BoundedReads {
     this.applied(applied, now);
   }
 
-  /** Call this when a request to the leader will never be answered. */
+  /** Records that a read index request was refused or lost. If reads are waiting, a new request is then due. */
   unanswered(): void {
     this.#askedAt = Number.NEGATIVE_INFINITY;
     this.#wantsProof = this.#waiting.length > 0;
@@ -135,7 +135,10 @@ export class BoundedReads {
     }
   }
 
-  /** Returns the maximum age of the state, or null if unknown. Adds 1 ms, because the clock has whole milliseconds. */
+  /**
+   * Returns an upper bound for how stale this node's state is, or null if that is unknown. Adds 1 ms, because the clock
+   * is rounded down to whole milliseconds.
+   */
   #ageMs(now: Millis): Millis | null {
     return this.#provenAt === null ? null : now - this.#provenAt + 1;
   }

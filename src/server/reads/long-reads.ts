@@ -3,8 +3,10 @@
  * read is spread over several event-loop turns. Only one runs at a time, and clients are served round-robin. No entries
  * are applied during a long read, so that it sees a single state. Linearizable reads that need those entries wait too.
  *
- *   reads      ▓▓▓▓ a ▓▓▓▓            ▓▓ b ▓▓
- *   entries    wait       ▓▓▓▓▓▓▓▓▓▓          ▓▓▓▓▓     a backlog is applied for as long as the last read took
+ * After a long read, the waiting entries get as much time as that read took, before the next long read may begin:
+ *
+ *   long reads         ▓▓▓▓ a ▓▓▓▓           ▓▓ b ▓▓
+ *   applying entries              ▓▓▓▓▓▓▓▓▓▓▓       ▓▓▓▓▓▓▓
  */
 import type { CallerWeights } from '../../kv/contract/caller.ts';
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
@@ -13,8 +15,8 @@ import { ReadQueues } from './read-queues.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 
 /**
- * If more bytes of committed entries than this wait for a long read, the read is aborted. It restarts after the entries
- * have been applied.
+ * No entries are applied while a long read runs. If more than this many bytes of committed entries pile up, the read is
+ * aborted, and restarts after they have been applied.
  */
 const ENTRIES_BYTES_MAX = 16 * 1024 * 1024;
 /**
@@ -28,8 +30,8 @@ const HELD_MS_MAX: Millis = 4_000;
  */
 const FEW_STEPS = 64;
 /**
- * A new read is first tried without queueing. If it does not finish, this many steps (about 2 µs each) are charged to
- * the work budget. The charge is high because the read's first step may have loaded a whole page of keys.
+ * The cost, in steps of about 2 µs, of trying to answer a read at once and then having to queue it. The cost is high
+ * because the attempt may have loaded a whole page of keys.
  */
 const VAIN_STEPS = 256;
 /** Converts the size of an answer into steps of work: encoding and sending this many bytes takes about 2 µs. */
@@ -83,8 +85,8 @@ export class LongReads {
   }
 
   /**
-   * True while `turn` is starting a queued read. During that time, `take` makes its argument the current long read
-   * instead of queueing it again.
+   * True while `turn` resubmits a read that it has removed from the queue. The read comes back through `take`, which
+   * must then start it instead of queueing it again.
    */
   get isOpen(): boolean {
     return this.#isOpen;
@@ -105,8 +107,8 @@ export class LongReads {
   }
 
   /**
-   * Runs long reads until the work budget of one event-loop turn is used up. To start a queued read, it calls `ask`,
-   * which normally passes the read to `take`.
+   * Runs long reads until the work budget of one event-loop turn is used up. To start a queued read, this method calls
+   * `ask`. That callback checks the read again, and passes it to `take` if it may still run.
    */
   turn(now: Millis, entries: EntriesWaiting, ask: (request: ReadRequest) => void): void {
     if (this.#current === null || !entries.isBehind) this.#holdsUpSince = null;

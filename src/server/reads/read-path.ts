@@ -31,7 +31,7 @@ type Asker = { readonly askedAt: Millis } & (
   | { readonly type: 'peer'; readonly peer: MemberId; readonly link: number | null; readonly batch: number }
 );
 
-/** A request to the leader that is not answered yet. */
+/** A read index request that this follower has sent to the leader, and that is not answered yet. */
 interface OpenQuestion {
   readonly peer: MemberId;
   readonly batch: number;
@@ -39,7 +39,7 @@ interface OpenQuestion {
   readonly requests: readonly ReadRequest[];
 }
 
-/** After this many heartbeat intervals without a message from the leader, bounded reads stop waiting for its answer. */
+/** Bounded-staleness reads stop waiting for a read index if the leader is silent for this many heartbeat intervals. */
 const HOPE_HEARTBEATS = 2;
 
 interface ReadPathParts {
@@ -60,14 +60,14 @@ export class ReadPath {
   readonly #heartbeatMs: Millis;
   readonly #bounded: BoundedReads;
 
-  /** Reads that are admitted but not part of a request to the leader yet. */
+  /** Linearizable reads for which no read index has been requested yet. */
   readonly #fresh = new WaitingList<ReadRequest>();
   #question: OpenQuestion | null = null;
   /** Reads that have their read index, and wait for this node to apply the log up to that index. */
   #confirmed: { readonly index: LogIndex; readonly requests: readonly ReadRequest[] }[] = [];
   /**
-   * When `#confirmed` reaches this length, reads that have timed out are removed from it. Otherwise it would keep
-   * growing on a node that is far behind and applies nothing.
+   * `#confirmed` lists the reads that wait for their read index to be applied. When it reaches this length, timed-out
+   * reads are removed from it. Otherwise it would keep growing on a node that is far behind.
    */
   #lookThroughAt = LOOK_THROUGH_MIN;
   readonly #asked = new SequenceMap<Asker>();
@@ -282,7 +282,8 @@ export class ReadPath {
   }
 
   /**
-   * Answers a read that had to wait. A bounded read is admitted again, because the state may be too old for it by now.
+   * Answers a read that was queued. A bounded-staleness read goes through `admit` again, because this node's state may
+   * meanwhile have become older than the read allows.
    */
   #answerLate(request: ReadRequest, now: Millis): void {
     if (typeof request.level !== 'string') this.admit(request, now);

@@ -76,8 +76,8 @@ export class StateReads {
   }
 
   /**
-   * Whether the limits on answer bytes allow answering the read now. A long read that is started from its queue is
-   * exempt from the byte limit per event-loop turn, because long reads have their own work budget.
+   * Whether the limits on bytes sent to clients allow answering the read now. A long read (one computed over several
+   * event-loop turns) that leaves its queue is exempt from the per-turn limit: it has a work budget instead.
    */
   #hasRoom(request: ReadRequest): boolean {
     return this.#long.isOpen ? !this.room.waitsFor(request) : this.room.has(request);

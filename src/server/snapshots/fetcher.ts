@@ -27,8 +27,8 @@ import type { Restored } from './restore.ts';
 import type { StateOptions } from './chunks.ts';
 
 /**
- * How long `isBehind` stays true after the last call of `lacks`. Each heartbeat from the leader causes such a call for
- * as long as this node needs entries that the leader has compacted.
+ * How long this node reports that it needs a snapshot (`isBehind`) after the last call of `lacks`. While it needs
+ * entries that the leader has compacted, each heartbeat from the leader causes such a call.
  */
 const TOLD_MS = 1_000;
 /**
@@ -125,7 +125,7 @@ export class SnapshotFetcher {
     const now = clock.now();
     this.#toldAt = now;
     if (phase.type === 'opening' || phase.type === 'installing' || phase.type === 'halted') return;
-    // Retry the installation: a fully received snapshot has to wait until its term is durable on this node.
+    // A fully received snapshot is installed only once this node has persisted the snapshot's term. Check again now.
     if (phase.type === 'receiving') this.#advance(phase);
     // Do not request the snapshot again while a chunk is being written: the delay is then caused by this node's disk.
     if (this.#phase !== phase || (phase.type === 'receiving' && phase.writing)) return;
@@ -247,7 +247,8 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Requests more parts, and writes the next complete chunk or finishes the snapshot. One chunk is written at a time.
+   * Continues the download: requests more data from the sender, and writes the next complete chunk to disk unless a
+   * write is in progress. Finishes the snapshot once all chunks are written.
    */
   #advance(phase: Receiving): void {
     if (this.#has(phase.manifest.id)) return this.turn();
@@ -290,8 +291,9 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Verifies and installs the received snapshot, but only once its term is durable on this node. Otherwise the node
-   * could restart in an older term and accept a leader whose log lacks the snapshot's entries.
+   * Verifies and installs the received snapshot. Does nothing until the term on this node's disk has reached the
+   * snapshot's term. Otherwise the node could restart in an older term and accept a leader whose log lacks the
+   * snapshot's entries.
    */
   #finish({ manifest, incoming, state }: Receiving): void {
     if (this.#options.durableTerm() < manifest.term) return;

@@ -1,7 +1,7 @@
 /**
  * Regularly makes a snapshot, in steps between other work:
  *
- *   1  enough log was applied: capture the state. It continues to change, but the snapshot shows this moment
+ *   1  enough log was applied: capture a fixed view of the state; later writes do not affect that view
  *   2  write it chunk by chunk, with pauses, and then the manifest
  *   3  delete what the snapshot makes unnecessary (retention.ts)
  *
@@ -25,20 +25,21 @@ import { chunksOf } from './chunks.ts';
 /** The shortest pause between two chunks of 256 KiB, so that other work can run. */
 const REST_MS = 4;
 /**
- * The log's size triggers a snapshot only after the log has grown by this many times the size of the last snapshot. So
- * these snapshots write at most half as many bytes as the log. The same factor applies to replay time versus load time.
+ * The log must grow by this many times the size of the last snapshot before its size triggers the next one. So those
+ * snapshots write at most half as many bytes as the log. Likewise, the log's replay time triggers a snapshot only when
+ * it is this many times the time to load the last snapshot.
  */
 const LOG_FOR_STATE = 2;
 /**
- * A snapshot is due when a restart would take this long to replay the log; a large state raises this limit. A restarted
- * node should serve within three seconds.
+ * A snapshot is due when a restart would take this long to replay the log. The goal is that a restarted node serves
+ * within three seconds. For a large state the limit is higher (`LOG_FOR_STATE`).
  */
 const REPLAY_MS_MAX = 1_500;
 /** The time that a restart needs to load one byte of a snapshot: 7 µs for a row of 280 bytes (docs/limits.md). */
 const RESTORE_MS_PER_BYTE = 0.000_025;
 /**
  * When disk space is low, the node makes an extra snapshot so that it can delete older files. It does so only if the
- * net gain exceeds both this many bytes and `WORTHWHILE_SHARE` of the new snapshot's size.
+ * bytes freed, minus the new snapshot's size, exceed both this value and `WORTHWHILE_SHARE` of that size.
  */
 const WORTHWHILE_BYTES = 1024 * 1024;
 const WORTHWHILE_SHARE = 1 / 4;
@@ -48,7 +49,7 @@ const WORTHWHILE_SHARE = 1 / 4;
  */
 const MEASURE_REST = 10;
 const NOTHING: LogSoFar = { bytes: 0, replayMs: 0 };
-/** The value of `#floorKnown` (a revision) before the first snapshot is made or measured. Lower than every revision. */
+/** A value below every revision. `#floorKnown` has this value until the size of a snapshot is first known. */
 const NEVER = -1;
 
 export interface MakerOptions {
@@ -130,8 +131,8 @@ export class SnapshotMaker {
   /** The expected size of the next snapshot: the size of the last one that was written, or measured in a dry run. */
   #expectedBytes: number;
   /**
-   * The oldest readable revision at the time when `#expectedBytes` was set. If history has been compacted beyond this
-   * revision since, `#expectedBytes` is outdated.
+   * The oldest revision in history when the next snapshot's size was last estimated (`#expectedBytes`). If history has
+   * been compacted further since then, the estimate may be too high.
    */
   #floorKnown: Revision;
   /** The number of rows in the state when the last snapshot was made or measured. */
@@ -160,9 +161,9 @@ export class SnapshotMaker {
     const isWanted = store.hasLost || isWaitedFor(machine.appliedIndex) || makesRoom === 'yes';
     const isDue = isWanted || this.#isLogLong;
     if (!isDue && makesRoom === 'no') return;
-    // After a failed snapshot, the backoff delays the next write, but not a dry run that only measures the size. If a
-    // dry run finds that the snapshot now fits on the disk, it ends the backoff (`#measured`). So once keys are deleted
-    // and history is compacted, a smaller snapshot soon replaces the old one and its log, however long the backoff was.
+    // After a failed snapshot, wait for the backoff before writing another. A dry run, which only measures the
+    // snapshot's size, may start during the backoff. If the snapshot now fits on the disk, the dry run ends the
+    // backoff. So the node frees disk space soon after keys are deleted and history is compacted.
     const mayWrite = this.#mayFail;
     const mayBegin = mayWrite || makesRoom === 'perhaps';
     if (this.#making !== null || this.#halted || !mayBegin) return;
@@ -219,9 +220,9 @@ export class SnapshotMaker {
   }
 
   /**
-   * Whether a new snapshot would free space while disk space is low. Deleted keys still occupy the log and the last
-   * snapshot, and on a full disk the log does not grow enough to trigger a regular snapshot. Returns 'perhaps' if
-   * history has been compacted: the state may have shrunk, but a dry run must measure its size first.
+   * Whether disk space is low and a new snapshot would free some. Deleted keys stay in the log and in the last snapshot
+   * until a new snapshot replaces both. A regular snapshot would not come, because the log barely grows on a full disk.
+   * Returns 'perhaps' if history has been compacted: the state may have shrunk, so its size must be measured first.
    */
   #makesRoom(): 'no' | 'perhaps' | 'yes' {
     const { machine, isShort, clock } = this.#options;
@@ -297,8 +298,9 @@ export class SnapshotMaker {
   }
 
   /**
-   * Returns the pause before the next chunk. The rate limit is skipped if the snapshot is urgent: a peer or a client
-   * waits for it, the node has lost a snapshot and might be unable to restart, or disk space is running low.
+   * Returns the pause before the next chunk of the snapshot. The rate limit is skipped in three urgent cases: a peer or
+   * a client waits for the snapshot; an earlier snapshot is damaged, so a restart might fail; disk space is running
+   * low.
    */
   #restMs({ bytes }: Making): Millis {
     const { store, machine, makingPace, isWaitedFor, isShort } = this.#options;

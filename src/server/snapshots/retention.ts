@@ -20,7 +20,7 @@ export interface RetentionOptions {
   readonly sent: () => Iterable<string>;
   /** Returns the ids of the snapshots that clients are downloading. The log after them need not be kept. */
   readonly saved: () => Iterable<string>;
-  /** The last index at which a majority had the same state as this node. */
+  /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   readonly agreedIndex: () => LogIndex;
   /** Deletes the log up to this index. */
   readonly compact: (through: LogIndex) => void;
@@ -32,8 +32,8 @@ export class Retention {
   readonly #options: RetentionOptions;
   #keepingNewest = false;
   /**
-   * The id of the snapshot that was last verified and then kept as the only one, with all older snapshots deleted; null
-   * if that has not happened.
+   * When disk space is low or the log is damaged, the node verifies its newest snapshot and deletes the older ones.
+   * This is the id of the snapshot that it last kept in that way; null if there is none.
    */
   #onlyOne: string | null = null;
   #halted = false;
@@ -69,8 +69,8 @@ export class Retention {
   }
 
   /**
-   * Frees space after a new snapshot did not fit on the disk. Also deletes the files of damaged snapshots, even if no
-   * good snapshot exists, because their replacement needs the space.
+   * Frees disk space after a new snapshot did not fit. Deletes the files of damaged snapshots even if no intact
+   * snapshot is left, because the new snapshot needs their space.
    */
   foundNoRoom(): void {
     if (this.#halted) return;

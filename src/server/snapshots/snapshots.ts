@@ -37,7 +37,7 @@ export interface SnapshotsOptions {
   readonly durableTerm: () => Term;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */
   readonly isInDoubt: () => boolean;
-  /** Returns the last index at which a majority had the same state as this node. */
+  /** Returns the last log index at which a comparison of state hashes showed that a majority agrees with this node. */
   readonly agreedIndex: () => LogIndex;
   readonly explain?: Explain | undefined;
 }
@@ -153,11 +153,15 @@ export class Snapshots {
     this.halt();
     this.#halted = false;
     this.#isDistrusted = true;
-    // Report an applied index of 0, so that the fetcher also accepts a snapshot that is no newer than the wrong state.
+    // The fetcher discards snapshots that end at or before the applied index. Give it an applied index of 0, because
+    // this node's wrong state must be replaced even by a snapshot that is no newer.
     this.#fetcher = this.#newFetcher({ appliedIndex: 0 });
   }
 
-  /** Asks the peer `from` for a snapshot that contains the entry `least`. Call this only after `distrust`. */
+  /**
+   * Asks the peer `from` for a snapshot that includes log index `least`, to replace this node's wrong state. Call
+   * `distrust` first.
+   */
   refetch(from: MemberId, least: LogIndex): void {
     this.#fetcher.lacks(from, least);
   }

@@ -15,7 +15,10 @@ import { PARTS_MAX } from './transfer-window.ts';
 
 /** The most requests for parts that are queued for one receiver. Further requests are ignored. */
 const WAITING_MAX = 2 * PARTS_MAX;
-/** How long a snapshot is kept for a receiver after its last request. Long enough for the receiver to restart. */
+/**
+ * How long this node keeps a snapshot after a peer last requested a part of it. The time is long enough for the peer to
+ * restart and resume the download.
+ */
 const IN_USE_MS = 60_000;
 /**
  * After a peer has received the last part of a snapshot, this node keeps the snapshot and the log after it for this
@@ -83,8 +86,8 @@ export class SnapshotSource {
   }
 
   /**
-   * Answers a peer's request for a snapshot that contains the entry `least`. Prefers one of `begun`, which the peer has
-   * partly received. If no snapshot is recent enough, the answer waits for the next one.
+   * Answers a peer's request for a snapshot that includes log index `least`. `begun` lists the snapshots that the peer
+   * has partly received; one of those is preferred. If no snapshot is recent enough, answers once the next one is made.
    */
   wanted(peer: MemberId, begun: readonly string[], least: LogIndex): void {
     const { store, clock, send, isTrusted, explain } = this.#options;
@@ -92,8 +95,8 @@ export class SnapshotSource {
     const manifests = trusted.filter(({ last }) => last.index >= least);
     const isBegun = ({ id }: SnapshotManifest): boolean => begun.some((each) => isOfSameEntry(each, id));
     const manifest = manifests.find(isBegun) ?? manifests[0] ?? null;
-    // Let the peer wait for a new snapshot only if all existing snapshots are trusted. An untrusted snapshot may
-    // contain a wrong state, and a new snapshot would inherit that state.
+    // If a new snapshot is needed, let the peer wait for it only if all existing snapshots are trusted. An untrusted
+    // snapshot means that this node's state may be wrong, and a new snapshot would contain the same error.
     const mayCome = trusted.length === store.manifests.length;
     if (manifest === null && mayCome) {
       explain?.({ about: 'snapshots', peer }, `the peer waits for a snapshot that contains entry ${least}`);

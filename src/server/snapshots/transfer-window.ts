@@ -8,10 +8,13 @@
  */
 import type { Millis } from '../../raft/contract/types.ts';
 
-/** The smallest window: while one part is in flight, the sender reads and sends the next. */
+/** The fewest snapshot parts in flight. With two, the sender can read the next part while one is in transit. */
 const PARTS_MIN = 2;
 export const PARTS_MAX = 16;
-/** The window is halved if a part's queueing delay exceeds this limit, which is half the default heartbeat interval. */
+/**
+ * If a snapshot part spends longer than this queued behind other data, the number of parts in flight is halved. The
+ * limit is half the default heartbeat interval, because heartbeats wait in the same queue.
+ */
 const BEHIND_OTHERS_MS_MAX = 25;
 
 export class TransferWindow {

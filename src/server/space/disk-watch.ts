@@ -19,8 +19,8 @@ import type { SpaceKeeper } from './space-keeper.ts';
 
 export const LOOK_EVERY_MS = 1_000;
 /**
- * The node stops after this many consecutive checks have found its disk nearly full. The delay lets the other nodes
- * report their own shortage, because their disks often fill up at the same time.
+ * The node stops after this many consecutive checks have found its disk nearly full. It stops only if the other nodes
+ * have space and form a majority. Their disks often fill up at the same time, so the delay lets them report that first.
  */
 const LOOKS_BEFORE_LEAVING = 3;
 const MIB = 1_024 * 1_024;
@@ -31,7 +31,7 @@ type WatchedMachine = Pick<NodeHost, 'freeBytes'> & { readonly clock: Pick<HostC
 
 export interface WatchedNode {
   post(event: LoopEvent): void;
-  /** Returns the cluster's view of space shortages; null until the node has joined its cluster. */
+  /** Returns the object that tracks which nodes are short of space; null until this node has joined its cluster. */
   keeper(): Pick<SpaceKeeper, 'refusal' | 'othersSuffice'> | null;
   fail(error: QuorateError): void;
 }

@@ -17,8 +17,8 @@ const HEAP_SHARE = 1 / 2;
  */
 const YOUNG_BYTES = 48 * 1_024 * 1_024;
 /**
- * The most that one minor collection moves to the old generation. Without room for that much, V8 runs full collections
- * in one pause instead of incrementally, which took over 100 ms with a heap of 64 MiB.
+ * The most bytes that one minor garbage collection moves to V8's old generation. The heap limit leaves this much free.
+ * With less room, V8 stops the process for each whole full collection, which took over 100 ms with a 64 MiB heap.
  */
 const PROMOTED_BYTES_MAX = YOUNG_BYTES / 3;
 /** V8 flags that set when incremental marking starts, in percent of the space left until the next full collection. */

@@ -20,9 +20,9 @@ export const LOOK_EVERY_MS = 250;
  */
 const LOOK_CLOSELY_MS = 25;
 /**
- * While memory is low, a full garbage collection is requested after this many heap checks, to detect memory that
- * deleted keys have freed. The interval is long, because collections slow a node down and the other nodes are
- * collecting too.
+ * While memory is low, the node requests a full garbage collection after this many heap checks, to learn whether
+ * deleted keys have freed memory. The interval is long because a collection slows the node down. All nodes store the
+ * same keys, so they would all be slow together.
  */
 const LOOKS_UNTIL_COLLECTED_AGAIN = 40;
 const LOOKS_PER_WORD = 4;

@@ -20,8 +20,8 @@ export function isShort(leftBytes: number, reserveBytes: number, wasShort: boole
 }
 
 /**
- * Returns the free space that a node needs to start: opening the log rewrites a part of it, and the node must then
- * store the entries that it missed.
+ * Returns the free disk space that a node needs to start. The node needs space to rewrite part of its log when it opens
+ * it, and to store the entries that it missed while it was down.
  */
 export function startBytes(reserveBytes: number): number {
   return reserveBytes * STARTS_WITH;

@@ -28,8 +28,8 @@ import { grows } from './growth.ts';
  */
 const JUDGE_EVERY_MS = 1_000;
 /**
- * A voter that is disconnected for this long counts as unable to store entries. A restart takes less time, and the disk
- * reserve absorbs the writes until then.
+ * A voter that is disconnected for this long counts as unable to store entries. The delay is longer than a restart. The
+ * writes accepted during the delay fit into the space that each node keeps free (`diskReserveBytes`).
  */
 export const GONE_AFTER_MS = 10_000;
 /**
@@ -143,9 +143,9 @@ export class SpaceKeeper {
   }
 
   readonly #isThere = (key: Bytes): boolean => {
-    // While a long write such as a range deletion is being applied, a key lookup would have to wait for it. Assume
-    // instead that the key exists, so that an increment of the key is allowed. This is harmless, because the deletion
-    // frees more space than an increment needs.
+    // While a long write such as a range deletion is partly applied, keys cannot be looked up. Assume that the key
+    // exists, so that an increment of it is accepted although space is low. This is harmless: the deletion frees more
+    // space than an increment needs.
     if (this.#machine.isUnfinished) return true;
     const found = this.#machine.query({ type: 'get', keys: [key] }, this.#limits);
     return found.type === 'get' && found.records[0] !== null;

@@ -99,9 +99,7 @@ export interface NodeStatus {
   readonly settings: Readonly<Record<string, string>>;
   /** The settings that differ between this node and another one, by name. */
   readonly settingsDiffer: readonly string[];
-  /**
-   * The node ids that are in use by two processes at once. One process runs on a copy of the other's data directory.
-   */
+  /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
   readonly contested: readonly string[];
   readonly insecure: boolean;
   /**
@@ -148,8 +146,8 @@ export interface TablesStatus {
 export interface MemberStatus {
   readonly id: string;
   /**
-   * A learner gets all entries but does not count for a majority. `leaving` means that its removal is not committed
-   * yet.
+   * The member's role. A `learner` receives the log but does not count towards a majority. A `leaving` member is being
+   * removed, and the removal is not committed yet.
    */
   readonly role: MemberFacts['role'];
   readonly peer: string;

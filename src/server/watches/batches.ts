@@ -59,10 +59,9 @@ export function* partsOf(
 }
 
 /**
- * Caches encoded events, so that watches that get the same changes share one encoding. A single change is cached under
- * its position in history. Several changes are cached under their array, compared by reference. Changes that need more
- * than one message are not cached. The cache has a size limit, because thousands of watched ranges may each select
- * different changes.
+ * Caches encoded events, so that watches that get the same changes share one encoding. The cache key is the change's
+ * position in history, or for several changes the identity of their array. Changes that need more than one message are
+ * not cached. The cache has a size limit, because thousands of watched ranges may each select different changes.
  */
 export class SharedParts {
   #keptBytes = 0;
@@ -108,7 +107,7 @@ function sizeOf(record: KvRecord | null): number {
   return record === null ? 0 : record.key.length + record.value.length;
 }
 
-/** Groups changes by revision. `isCut` means that the last revision has more changes. */
+/** Groups changes by revision. `isCut` is true if `changes` ends in the middle of a revision. */
 export function* byRevision(changes: readonly Change[], isCut: boolean): Generator<Reading> {
   let start = 0;
   for (let at = 1; at <= changes.length; at += 1) {

@@ -26,9 +26,9 @@ export const COST_PER_PIECE = 64;
 export const COST_PER_CHANGE = 48;
 export const BYTES_PER_LOOK = 64;
 /**
- * A change is sent to at most this many up-to-date watches before the work budget is checked again. The limit is needed
- * because a hundred thousand watches may cover the same key. Each watch takes only about 0.3 µs, because all watches of
- * a connection share one message.
+ * The node sends a change to at most this many watches before it checks whether to pause for other work. The limit is
+ * needed because a hundred thousand watches may cover the same key. It can be high because each watch takes only about
+ * 0.3 µs: all watches of a connection share one message.
  */
 export const FOLLOWERS_PER_PIECE = 1_024;
 /** The cost of each up-to-date watch that is notified, and of each change sent, in units of about 0.05 µs. */
@@ -36,15 +36,15 @@ export const COST_PER_FOLLOWER = 8;
 /** The fixed cost of sending one message of watch events, in units of about 0.05 µs. Its bytes cost extra. */
 export const COST_PER_MESSAGE = 32;
 /**
- * If the watches that receive live changes lag by more than this many revisions, they switch to catching up from
- * history. Otherwise they would keep history from being freed whenever writes arrive faster than watches are notified.
+ * If sending live changes to watches lags by more than this many revisions, the affected watches switch to reading from
+ * history. History cannot be freed past an unsent live change. So without this limit, history would grow for as
+ * long as writes arrive faster than they are sent to watches.
  */
 export const REVISIONS_UNTOLD_MAX = 4_096;
 /**
- * The most bytes sent to up-to-date watches in one event-loop turn. Watches beyond the limit catch up from history
- * later. The limit is needed because one change may go to ten thousand watches, and backpressure is noticed only after
- * the turn. Each connection also has its own limit (`each`), because the kernel buffers megabytes for a connection
- * before it signals backpressure.
+ * The most bytes of new changes sent to watches in one event-loop turn: in total (`all`) and per connection (`each`). A
+ * watch that exceeds a limit reads the remaining changes from history later. Backpressure alone would act too late: one
+ * change may go to ten thousand watches in a single turn, and the kernel buffers megabytes for each connection.
  */
 export const BYTES_PER_TURN: TurnLimits = { all: 8 * 1024 * 1024, each: 512 * 1024 };
 /**

@@ -5,7 +5,8 @@
  *   due at (ms)   1,000   1,100   …   5,900
  *   watches       a, b    c           d
  *
- * If b has an interval of 5,000 ms and got a change at 700, then at 1,000 it is only rescheduled, to 5,700.
+ * Suppose that watch b has a progress interval of 5,000 ms and was sent a change at 700. At 1,000 it gets no progress
+ * message, and is rescheduled to 5,700.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Watch } from './watch.ts';

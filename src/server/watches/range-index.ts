@@ -4,10 +4,11 @@
  * start, in which each node stores the greatest end in its subtree. So a key is compared with the ranges that contain
  * it and about 2 log2(n) others, however they overlap.
  *
- *   [c, f) ends by z          a search for g:  the end f of [a, f) is before g: nothing there
- *    ├─ [a, b) ends by f                       [c, f): no
- *    │   └─ [b, f)                             [d, z): yes
- *    └─ [d, z)
+ *   range            greatest end   a search for the key g
+ *   [c, f)           z              no match; search the subtrees
+ *    ├─ [a, b)       f              skip this subtree, because f is before g
+ *    │   └─ [b, f)   f              not visited
+ *    └─ [d, z)       z              match
  */
 import { after, type TextRange } from '../../kv/tables/key-text.ts';
 

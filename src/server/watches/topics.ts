@@ -129,9 +129,9 @@ class ChangesInRange {
 }
 
 /**
- * Returns the map key of a topic, equal for watches with the same range and options. The range is not escaped, to keep
- * the string short: V8 hashes a string of more than 16,383 characters by its length alone, which would make each lookup
- * a linear search.
+ * Returns the map key that watches with the same range and options share. The range is not escaped, because escaping
+ * could make the key longer than 16,383 characters. V8 hashes such strings by their length alone, so their hashes
+ * collide and lookups become linear searches.
  */
 export function topicName({ start, end }: TextRange, filter: WatchFilter, previous: boolean): string {
   return `${filter} ${previous} ${start.length} ${start}${end ?? ''}`;
@@ -141,7 +141,7 @@ function lets({ filter }: Topic, { isDeletion }: Change): boolean {
   return filter === 'all' || (filter === 'deletes') === isDeletion;
 }
 
-/** The next changes for a watch that is behind, and where it continues after them. */
+/** The next changes from history for a watch that is catching up, and the position at which it continues reading. */
 interface Piece {
   readonly readings: Iterable<Reading>;
   readonly next: ChangePlace;

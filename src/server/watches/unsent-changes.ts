@@ -36,8 +36,8 @@ export class UnsentChanges {
   }
 
   /**
-   * Yields the unsent changes to watched keys, grouped by revision. `begin` advances only after the consumer has
-   * processed the changes, which may take several event-loop turns.
+   * Yields the unsent changes to watched keys, grouped by revision. The changes count as sent (`begin` advances) only
+   * when the caller resumes the generator after them, which may be several event-loop turns later.
    */
   *take(isFollowed: (text: string) => boolean): Generator<Reading> {
     let cost = 0;

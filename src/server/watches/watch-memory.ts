@@ -18,13 +18,13 @@ const WATCH_BYTES = 1_400;
  */
 const COPIES = 2;
 /**
- * The allowed average size of a watch's range keys. The ranges of one connection may total this many bytes times
- * `watchesPerConnectionMax`.
+ * The average size allowed for the start key plus the end key of a watch. Only the total per connection is checked: it
+ * may be this many bytes times `watchesPerConnectionMax`.
  */
 const RANGE_BYTES_ON_AVERAGE = 1024;
 /**
- * Limits one caller (client identity) to n / (n + 1) of the memory for watches, where n is this number times the
- * caller's weight. With weight 1, a caller may use three quarters.
+ * One caller (client identity) may use this many times as much watch memory as it leaves for other callers, so three
+ * quarters of the total. The factor is multiplied by the caller's configured weight.
  */
 const TIMES_LEFT = 3;
 

@@ -41,8 +41,9 @@ export interface Watch {
   credit: number;
   at: ChangePlace | null;
   /**
-   * While a revision is read in pieces: the position of the latest matching change, which has not been sent yet. Each
-   * message must say whether it completes the revision, so this change waits until it is known whether more follow.
+   * The history position of a change that was read for this watch but is held back; null if there is none. Each message
+   * must say whether it is the last of its revision. So when reading stops in the middle of a revision, the last change
+   * is held back until the node knows whether more follow.
    */
   held: ChangePlace | null;
   /** True if the client has requested a progress message and has not got it yet. */

@@ -41,8 +41,8 @@ interface Audience {
   readonly changes: readonly Change[];
   readonly previous: boolean;
   /**
-   * True if `changes` is known to hold all that its revision changed in the watched keys. It may be false when only
-   * part of a large revision was read. The watches are then not sent `changes`, and catch up from history instead.
+   * True if `changes` has every change that its revision made to the watched keys. False if only part of a large
+   * revision was read. The watches then read that revision from history instead of receiving `changes`.
    */
   readonly isWhole: boolean;
   readonly watches: Watch[];
@@ -77,7 +77,10 @@ export class Watches {
   /** The watches that are catching up from history and that flow control does not block, in serving order. */
   readonly #behind = new Set<Watch>();
   readonly #slow = new Set<ConnectionId>();
-  /** Closed connections whose watches are not all removed yet. They are also in `#slow`, so that they get no events. */
+  /**
+   * Closed connections whose watches are not all removed yet. They are also marked as having backpressure (`#slow`), so
+   * that no events are sent to them.
+   */
   readonly #closed = new Set<ConnectionId>();
   #removedInTurn = 0;
   readonly #untold: UnsentChanges;
@@ -402,8 +405,9 @@ export class Watches {
   }
 
   /**
-   * Whether the watch has reached the end of history, but cannot join the up-to-date watches yet. The up-to-date
-   * watches are still being sent changes that this watch already has, so it would get those changes twice.
+   * Whether a watch that has caught up from history must wait before it receives live changes. It must wait while the
+   * node is still sending earlier live changes to other watches. It has read those changes already, and would get them
+   * twice.
    */
   #waitsForOthers({ at, held }: Watch): boolean {
     return this.#untold.isThere && held === null && at === this.#machine.changes.end;
@@ -458,8 +462,8 @@ export class Watches {
   #tellProgress(now: Millis): void {
     if (this.#untold.isThere) return;
     for (const watch of this.#asked) {
-      // Remove the watch from `#asked` even if it is blocked or behind and so gets no progress message now. `#place`
-      // adds it again once the message can be sent.
+      // Dequeue the request for a progress message even if the watch is behind or blocked by flow control, and so gets
+      // no message now. `#place` queues the request again once the message can be sent.
       this.#asked.delete(watch);
       if (watch.at === null && this.#mayHear(watch)) this.#tellProgressOf(watch, now);
     }

@@ -11,8 +11,8 @@ export interface ApplierOptions {
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
   /**
-   * The work budget for applying entries in one event-loop turn, in steps of about 2 µs. It covers the writes
-   * themselves, and the work that long writes defer to `StateMachine.advance`.
+   * The work budget for applying entries in one event-loop turn, in steps of about 2 µs. It includes the work of
+   * continuing a write that spans several turns, such as a range deletion (`StateMachine.advance`).
    */
   readonly stepsPerTurn: number;
   readonly tap?: LoopTap;
@@ -28,17 +28,20 @@ const REPLAY_MS_PER_WRITE = 0.007;
  * The cost of one write, in steps of about 2 µs. A put takes about 4 µs, and so does each operation of a transaction.
  */
 const STEPS_PER_WRITE = 2;
-/** A key is copied, compared and hashed several times, so a put with a key of 4 KB takes over 100 µs. */
+/**
+ * This many bytes of a written key cost one step of work (about 2 µs). Each key is copied, compared and hashed several
+ * times, so a put with a key of 4 KB takes over 100 µs.
+ */
 const KEY_BYTES_PER_STEP = 64;
 /**
- * At least this fraction of the waiting entries is applied in each event-loop turn, even if that exceeds the work
- * budget. This bounds a slow follower's backlog at eight replication windows: the follower acknowledges once per turn,
- * and the leader sends at most one window of entries per acknowledgement.
+ * Each event-loop turn applies at least this fraction of the waiting entries, even beyond its work budget. This bounds
+ * the backlog of a slow follower. The follower acknowledges once per turn, so it receives at most one replication
+ * window of entries per turn. With a backlog of eight windows, it also applies one window per turn.
  */
 const SHARE_MIN = 1 / 8;
 /**
- * The interval, in cluster time, at which nodes compare their states. The digest is taken after the first entry of each
- * interval (integrity/state-comparison.ts).
+ * The interval at which nodes compare hashes of their states, measured by the timestamps in log entries. Each node
+ * hashes its state after the first entry of each interval (integrity/state-comparison.ts).
  */
 const COMPARED_EVERY_MS = 1_000;
 
@@ -138,7 +141,8 @@ export class Applier {
       stepsLeft -= this.#take(entry);
     }
     this.#waiting = waiting.slice(taken);
-    // Report only the last digest: a node that is catching up applies many seconds of cluster time in one call.
+    // Report only the newest state hash for comparison with other nodes. One hash is taken per second of log
+    // timestamps, so a node that is catching up may take many in one call.
     if (digest !== null) this.#ports.digested(digest.at, digest.digest);
   }
 
@@ -193,8 +197,8 @@ export class Applier {
 }
 
 /**
- * Returns how many writes the operation counts as. Each lease or session in a renewal takes about as long as a write. A
- * lease expiry counts as one, because `StateMachine.advance` accounts for its work.
+ * Returns the cost of applying the operation, as a number of simple writes. A renewal costs one write for each lease or
+ * session in it. A lease expiry costs only one, because `StateMachine.advance` counts its work separately.
  */
 function writesIn(operation: Operation): number {
   if (operation.type === 'txn') return operation.do.length;

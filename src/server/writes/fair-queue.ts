@@ -23,8 +23,8 @@ export interface FairQueueOptions<T> {
    */
   readonly goesAhead: (item: T) => boolean;
   /**
-   * Whether the item is obsolete, such as a request that has timed out. The queue drops such items when it scans them.
-   * Until then, priority items of the same owner may wait behind them.
+   * Whether the item is obsolete, such as a request that has timed out. The queue drops obsolete items only now and
+   * then. Until it does, an obsolete item may delay priority items queued behind it by the same owner (connection).
    */
   readonly isOver: (item: T) => boolean;
   /** Whether `item` must be dequeued together with the preceding item `before`, even if that exceeds the byte limit. */
@@ -53,8 +53,8 @@ interface OwnerQueue<T> {
 
 const TURN_BYTES = 64 * 1024;
 /**
- * The queue scans for obsolete items after enough new items have arrived. Each call of `take` counts as this many new
- * items, so that scans also happen when nothing arrives.
+ * The queue scans for obsolete items, such as timed-out requests, after enough new items have arrived. Each call of
+ * `take` counts as this many new items, so that scans also happen when nothing arrives.
  */
 const SCAN_CREDIT_PER_TAKE = 64;
 
@@ -189,7 +189,10 @@ export class FairQueue<T> {
     if (group.queues.size === 0) this.#groups.delete(group.caller);
   }
 
-  /** Puts a queue last in its caller's round-robin order, and records that the queue has a new first item. */
+  /**
+   * Makes this queue the last of its caller's queues in round-robin order. Also marks the queue, so that the next
+   * `take` checks whether its first item has priority.
+   */
   #moveToBack(queue: OwnerQueue<T>): void {
     queue.group.turns.push(queue);
     this.#changed.delete(queue);
@@ -258,7 +261,8 @@ export class FairQueue<T> {
     this.#length -= count;
     const [next] = queue.items;
     if (next !== undefined) {
-      // Cap the deficit counter at the size of the next item, so that it does not grow while the queue is blocked.
+      // Cap the queue's unused byte allowance at the size of its next item. Otherwise a queue that is held up by
+      // `roomBytes` would gain allowance in every round, and later spend it in a burst.
       queue.creditBytes = Math.min(queue.creditBytes, bytesOf(next));
       this.#moveToBack(queue);
     } else {

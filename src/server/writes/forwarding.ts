@@ -12,8 +12,8 @@ import type { WriteRequest } from '../contract/requests.ts';
 import { asForwardBatches, callerOf, forwardedBytes, type WritePathOptions } from './write-batches.ts';
 
 /**
- * The most bytes of forwarded writes that may await an answer from one leader. The limit is a quarter of the send
- * backlog at which a connection starts to drop append messages (transport/peers/link-tuning.ts).
+ * The most bytes of forwarded writes that may await an answer from one leader. A peer connection drops append messages
+ * when its send buffer grows too large (transport/peers/link-tuning.ts). This limit is a quarter of that size.
  */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
 

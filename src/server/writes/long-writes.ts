@@ -1,8 +1,8 @@
 /**
  * Tracks long writes, which affect many keys: deletions of ranges or of a lease's keys, and transactions that compare
  * or read ranges. A long write is a few bytes in the log, but may take seconds to apply, and all later entries wait for
- * it. So until it is applied, the leader keeps puts, increments, transactions and other long writes in the fair queue
- * (fair-queue.ts). The next long write then has to compete there with the requests that have arrived meanwhile.
+ * it. So until it is applied, the leader appends no puts, increments, transactions or other long writes. They wait in a
+ * queue that serves clients round-robin (fair-queue.ts), so one client's long writes cannot starve the other clients.
  */
 import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -13,11 +13,14 @@ import { KIND } from '../../wire/operations/operation-kinds.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Proposal } from './proposal.ts';
 
-/** In the fair queue, each key that a write affects counts as this many bytes. */
+/**
+ * The leader's queue of writes shares capacity between clients by bytes (fair-queue.ts). Each key that a write affects
+ * adds this many bytes to the write's cost there.
+ */
 const BYTES_PER_KEY = 1_024;
 /**
- * The most keys that count towards a write's cost in the fair queue. Counting more is unnecessary: a write with this
- * cost already waits while other clients are served many times.
+ * The most affected keys that count towards a write's cost in the leader's queue (fair-queue.ts). A higher limit is
+ * unnecessary: at this cost, other clients are already served many times before the write.
  */
 const COUNTED_KEYS_MAX = 4_096;
 /** A write that affects at most this many keys does not count as long: it takes a fraction of a millisecond. */

@@ -27,12 +27,15 @@ interface Place {
 export interface PlacedWritesOwner {
   answered(request: WriteRequest, term: Term, reply: Reply): void;
   /**
-   * Called with writes whose entries can never be committed, so that they may be proposed again. It is always called
-   * when the first entry of a term is applied, even with an empty list, because that entry decides the outcome of all
-   * writes from earlier terms.
+   * Called with writes whose entries can never be committed, so that they may be proposed again. Also called, possibly
+   * with an empty list, when the first entry of a term is applied. All writes from earlier terms are then decided, so
+   * newer writes that waited for them may proceed.
    */
   lost(requests: readonly WriteRequest[]): void;
-  /** Called for a write whose position was reported only after its entry had begun to be applied. Its reply is lost. */
+  /**
+   * Called if the leader reports a write's log position only after this node has begun to apply that entry. The write's
+   * reply was not kept, so the client cannot be given its result.
+   */
   missed(request: WriteRequest): void;
   /** Called when the leader `by` reported these writes as part of an entry, but the applied entry lacks them. */
   misplaced(requests: readonly WriteRequest[], by: MemberId): void;
@@ -41,9 +44,9 @@ export interface PlacedWritesOwner {
 export class PlacedWrites {
   readonly #owner: PlacedWritesOwner;
   /**
-   * The waiting writes by log index. At each index, writes are grouped by term and by the leader that reported their
-   * position. A faulty peer may report a position in a term that this node led. This node's own group is therefore
-   * stored first, and takes precedence.
+   * The writes that wait to be applied, by log index. At each index, they are grouped by term and by the leader that
+   * assigned their position. The group that this node assigned as leader comes first. So it gets the replies even if a
+   * faulty peer claims to have assigned the same index and term.
    */
   readonly #places = new SequenceMap<Place[]>();
   /** A lower bound for the terms of all waiting writes. */
@@ -109,7 +112,8 @@ export class PlacedWrites {
   }
 
   /**
-   * Delivers one reply of the current entry. Replies are not collected first, because they may contain large values.
+   * Delivers the reply to request number `ordinal` of the entry being applied. Replies are delivered one by one,
+   * because together they may hold many large values in memory.
    */
   answer(ordinal: number, reply: Reply): void {
     const request = this.#waiters?.get(ordinal);

@@ -7,7 +7,7 @@ import type { WriteRequest } from '../contract/requests.ts';
 export interface Proposal {
   readonly origin: Origin;
   readonly encoded: EncodedRequest;
-  /** Whether the operation may affect any number of keys. `keys` estimates how many it affects (long-writes.ts). */
+  /** True if the number of affected keys is unbounded, as in a range deletion. `keys` then estimates that number. */
   readonly mayTakeLong: boolean;
   readonly keys: number;
 }
@@ -25,14 +25,14 @@ export type Origin =
 /** A batch of writes that another node has forwarded. The batch is answered in one message, once all have results. */
 export interface InboundBatch {
   readonly peer: MemberId;
-  /** The number of the connection on which the batch arrived (`LeaderView.linkTo`). It is answered only on that one. */
+  /** Identifies the peer connection on which the batch arrived. If the peer has reconnected, the answer is dropped. */
   readonly link: number | null;
   readonly batch: number;
   readonly results: (ForwardResult | undefined)[];
   missing: number;
   /**
-   * Whether the batch contains a put, an increment or a transaction, which the leader may delay under load. If so, the
-   * whole batch may be delayed, because it is answered in one message.
+   * Whether the leader may delay this batch under load. True if it contains a put, an increment or a transaction. Its
+   * other writes are then delayed too, because the whole batch is answered in one message.
    */
   readonly canWait: boolean;
 }

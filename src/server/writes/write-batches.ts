@@ -1,5 +1,6 @@
 /**
- * Rules for ordering writes and for grouping them into log entries and forwarded batches, and the write path's options.
+ * Rules for ordering writes and for grouping them into log entries and into batches forwarded to the leader. Also
+ * defines the options of `WritePath`.
  */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { Operation, Reply } from '../../kv/contract/operation.ts';
@@ -22,8 +23,8 @@ export function goesAhead(proposal: Proposal): boolean {
 }
 
 /**
- * Returns the caller (client identity) whose share of the fair queue the request uses. Returns null for the nodes' own
- * operations and for lease and session renewals, so that they never wait behind a caller's other writes.
+ * Returns the caller (client identity) under which the request is queued for fair scheduling. Renewals of leases and
+ * sessions, and operations that a node creates itself, get null. So they never wait behind a caller's other writes.
  */
 export function callerOf({ caller, operation }: EncodedRequest): Caller | null {
   return caller === 'node' || isRenewal(operation) ? null : caller;
@@ -95,7 +96,7 @@ export interface WritePathOptions {
   readonly weights: CallerWeights | undefined;
   /** How long a refused write waits before it is proposed again. */
   readonly retryMs: Millis;
-  /** Returns why an operation must not enter the log while disks are full, or null if it may. */
+  /** Returns why the operation is refused for lack of disk space or memory, or null if it may enter the log. */
   readonly lacksSpace: (operation: Uint8Array) => string | null;
 }
 
@@ -110,8 +111,8 @@ export function notLeading(): ForwardResult {
 }
 
 /**
- * Divides proposals into log entries of limited cost, with at least one request each. A request that may take long to
- * apply is always the last in its entry.
+ * Divides proposals into log entries with at least one request each. `bytesMax` limits an entry's size plus a charge
+ * for the keys that it affects. A request that may take long to apply is always the last in its entry.
  */
 export function asEntries(
   proposals: readonly Proposal[],
@@ -121,8 +122,8 @@ export function asEntries(
 }
 
 /**
- * Moves lease and session expiries behind the other proposals. A write that has already waited for one expiry entry
- * then does not have to wait for the next one too.
+ * Moves lease and session expiries behind the other proposals. An expiry may take long to apply, and delays all writes
+ * after it. With this order, a write that has already waited for one expiry is applied before the next.
  */
 function endsLast(proposals: readonly Proposal[]): readonly Proposal[] {
   if (!proposals.some(isEnd)) return proposals;
@@ -158,9 +159,10 @@ export function ownRequest(operation: Operation): EncodedRequest {
 }
 
 /**
- * Groups writes into batches for forwarding to the leader. Renewals, long writes and each caller's writes get separate
- * batches, because the leader may delay each kind separately. The leader reports log positions only for a whole batch.
- * So with a mixed batch, this node could apply some writes before it learns their positions.
+ * Groups writes into batches for forwarding to the leader. Renewals, writes that may affect many keys, and each
+ * caller's other writes get separate batches, because the leader may append them at different times. The leader reports
+ * log positions only once a whole batch is appended. So with a mixed batch, this node could apply a write before it
+ * knows that one of its own clients waits for the reply.
  */
 export function asForwardBatches(
   requests: readonly WriteRequest[],

@@ -165,7 +165,10 @@ export class WritePath {
     for (const request of this.#waiting.takeAll()) this.route(request);
   }
 
-  /** Accepts forwarded writes of another node, which were already checked. */
+  /**
+   * Accepts a batch of writes that a peer has forwarded. The caller has validated them, and has replaced each invalid
+   * write with its refusal (a `ForwardResult`).
+   */
   acceptForwarded(
     peer: MemberId,
     batch: number,
@@ -306,8 +309,9 @@ export class WritePath {
   }
 
   /**
-   * Handles a proposal that this node cannot append because it no longer leads. A local client's write is routed again,
-   * before that client's later writes. A forwarded write is refused, so that its sender retries it.
+   * Handles a proposal that this node cannot append, because it has lost or is transferring leadership. A write of this
+   * node's own client is retried, ahead of that client's later writes. A forwarded write is refused, so that the
+   * forwarding node retries it.
    */
   #turnAway(proposal: Proposal, now: Millis): void {
     if (proposal.origin.type === 'client') {
