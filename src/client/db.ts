@@ -55,9 +55,9 @@ export class Db extends Keyspace<Value, Uint8Array> implements AsyncDisposable {
   }
 
   /**
-   * Discards the history before `revision`, which becomes the oldest readable revision. Nodes also compact
-   * automatically, by default after an hour or a million revisions. Passing the current revision plus one discards all
-   * history, so that deleted keys take no more space.
+   * Discards the history before `revision`, which becomes the oldest readable revision. To discard all history,
+   * including what remains of deleted keys, pass the current revision plus one. Nodes also discard old history
+   * automatically, by default after an hour or a million revisions.
    */
   async compact(revision: number, options: CallOptions = NO_OPTIONS): Promise<CompactResult> {
     checkNames('call', options);

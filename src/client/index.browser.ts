@@ -38,7 +38,7 @@ declare class WebSocket {
   close(): void;
 }
 
-/** The WebSocket close code with which a node refuses credentials. It replaces HTTP 401, which a page cannot read. */
+/** A node closes the WebSocket with this code to refuse credentials. A browser would hide HTTP 401 from the page. */
 const UNAUTHORIZED = 3000;
 
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {

@@ -29,7 +29,7 @@ import type {
 const CALL = ['timeoutMs', 'signal'] as const;
 const READ = [...CALL, 'level', 'maxStalenessMs', 'minRevision', 'atRevision'] as const;
 
-/** The option names that `put` and a transaction's put step have in common. */
+/** The names of the options that both `db.put` and a put inside a transaction accept. */
 export const PUT = [
   'ifAbsent',
   'ifPresent',
@@ -261,7 +261,10 @@ export function conditionsOf(options: PutOptions & DeleteOptions): readonly Cond
   return conditions;
 }
 
-/** Returns the `lease` field of a put operation: a lease id, `'keep'` for the key's current lease, or no field. */
+/**
+ * Converts the options `lease` and `keepLease` to the `lease` field of a put operation. The field is a lease id, or
+ * `'keep'` to keep the key's current lease. It is omitted if neither option is set.
+ */
 export function leaseOf(options: LeaseChoice): { readonly lease?: bigint | 'keep' } {
   const keeps = flag('keepLease', options.keepLease, false);
   if (!('lease' in options)) return keeps ? { lease: 'keep' } : {};

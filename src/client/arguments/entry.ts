@@ -65,7 +65,7 @@ export class Entry<Out = Uint8Array> {
   }
 
   /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. The type `T` is not checked. */
-  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- that is what the sentence above says
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller chooses `T`; it is not checked
   json<T = unknown>(): T {
     return JSON.parse(withoutMark(this.text()));
   }

@@ -19,7 +19,7 @@ export type Key = string | Uint8Array;
 /** The longest key that the wire format can encode, in bytes. It applies in addition to the node's own limit. */
 const KEY_BYTES_FORMAT_MAX = 0xffff;
 
-/** Maximum length of a key that is encoded by a plain loop. Up to this length, the loop is faster than TextEncoder. */
+/** Keys of up to this many characters are encoded with a simple loop, which is faster than TextEncoder for them. */
 const SHORT = 64;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const ESCAPES = 0xdc00;

@@ -93,15 +93,15 @@ export interface GrantOptions extends CallOptions {
 }
 
 /**
- * Identifies a lock or an election, either by its name or by its key prefix (`line`). The holder and each waiting
- * program have one key under that prefix. An example of a prefix is `~lock/jobs/nightly#`.
+ * Identifies a lock or an election, either by its name or by its key prefix, such as `{ line: '~lock/jobs/nightly#' }`.
+ * The holder of the lock and each waiting program have one key under that prefix.
  */
 export type Line = { readonly lock: string } | { readonly election: string } | { readonly line: Key };
 
 /**
- * Proof of holding a lock or leading an election: the name of the lock or election, and a fencing token. The handles
- * that `db.lock` and `campaign` return are Grants. Another process can build a Grant from a handle's `line` and `token`
- * properties.
+ * Proof that a program holds a lock or leads an election. It identifies the lock or election, and adds a fencing token.
+ * The handles that `db.lock` and `campaign` return have this type. To pass the proof to another process, send it the
+ * handle's `line` (the lock's key prefix) and `token`.
  */
 export type Grant = Line & { readonly token: number };
 

@@ -70,8 +70,8 @@ export class Barrier {
       const mine = ticketText(this.#line, revision);
       try {
         await this.#ticketGone(mine, attempt);
-        // This program's ticket (its key at the barrier) is gone: either the barrier opened or the lease expired.
-        // `revoke` tells the two cases apart, because it throws if the lease has expired.
+        // This program's key at the barrier was deleted, either because the barrier opened or because the lease
+        // expired. If the lease expired, `revoke` throws. Otherwise the barrier opened.
         await lease.revoke();
       } catch (error) {
         // The barrier may have opened for this program despite the error. In that case, report success: the other
@@ -92,9 +92,9 @@ export class Barrier {
         await patience.change({ in: mine, from: own.revision + 1, filter: 'deletes' }, lease.lost);
         continue;
       }
-      // All parties have arrived. Open the barrier with a transaction that deletes the key (ticket) of each party,
-      // provided that these keys still exist. A transaction allows a limited number of comparisons, so it checks only
-      // the oldest `TXN_OPERATIONS_MAX` keys.
+      // All parties have arrived, and each has a key (ticket) at the barrier. Open the barrier by deleting these keys
+      // in one transaction, provided that they still exist. A transaction has at most `TXN_OPERATIONS_MAX` comparisons,
+      // so only that many keys are checked.
       const here = tickets.slice(0, TXN_OPERATIONS_MAX);
       const when = here.map((key) => ({ key, operator: '>', version: 0 }) as const);
       const pass = { when, do: [{ delete: { start: this.#line, end: `${last}\0` } }] } as const;
@@ -103,8 +103,8 @@ export class Barrier {
   }
 
   /**
-   * Whether the barrier opened for this program, whose key at the barrier is `mine` and was created at revision
-   * `taken`. Returns false if the answer cannot be found in time.
+   * Checks, after a failed wait, whether the barrier nevertheless opened for this program. `mine` is the key that this
+   * program created when it arrived, and `taken` is the revision of that key. Returns false if the check times out.
    */
   async #wasLetThrough(mine: string, taken: number, { lease, patience }: Attempt): Promise<boolean> {
     const limits = patience.lastLook();
@@ -143,8 +143,7 @@ export class Barrier {
     try {
       await calls.awaited(find(), limits);
     } finally {
-      // Close the watch explicitly instead of with `await using`, for which compilers emit helper code as large as this
-      // file.
+      // `await using` would also close the watch, but compilers translate it into a large amount of helper code.
       deletions.close();
     }
     return together >= Math.min(2, this.#parties);

@@ -10,9 +10,9 @@ import { fenceFrom, lineFrom } from '../arguments/fence.ts';
 
 export interface FencedPrefixInfo {
   readonly prefix: string;
-  /** Identifies the lock that guards `prefix`, by the common prefix of the lock's keys: `~lock/jobs/nightly#`. */
+  /** The lock that protects `prefix`. A lock is identified by the prefix of its own keys: `~lock/jobs/nightly#`. */
   readonly line: string;
-  /** The identity of the client that fenced the prefix, such as `token:ci`. */
+  /** The identity of the client that protected this prefix with `db.fences.set`, such as `token:ci`. */
   readonly caller: string;
 }
 
@@ -34,9 +34,9 @@ export class Fences {
   }
 
   /**
-   * Fences a key prefix: every write under `prefix`, from any client, must then carry the current fencing token of the
-   * lock that `line` names. Other writes reject with FENCED. If several fenced prefixes match a key, the longest
-   * applies.
+   * Protects all keys under `prefix` with a lock, which `line` identifies. From then on, a write to such a key by any
+   * client must carry the lock's current fencing token, or it rejects with FENCED. If a key matches several protected
+   * prefixes, the longest prefix applies.
    */
   async set(prefix: Key, line: Line, options: CallOptions = NO_OPTIONS): Promise<void> {
     const operation = {

@@ -11,8 +11,8 @@ import { toTarget } from '../arguments/ranges.ts';
 import type { Value } from '../arguments/values.ts';
 
 /**
- * Maximum number of held locks that are monitored with a watch. It is a quarter of the watches that a node allows per
- * connection. Any further locks are polled, three times per time to live of their lease.
+ * The client must notice when the key of a lock that it holds is deleted. It watches at most this many such keys, which
+ * is a quarter of a node's watch limit per connection. It polls any further keys, three times per lease TTL.
  */
 const WATCHES_MAX = 256;
 
@@ -39,7 +39,7 @@ export class Guards {
    * `lease.lost`. Monitoring stops when the lease is lost or the returned function is called.
    */
   guard(ticket: Ticket, lease: Lease): () => void {
-    // The holder already knows that the lease is lost, so there is nothing to watch.
+    // Skip monitoring if the lease is already lost: the `lost` signal has told the lock's holder.
     if (lease.lost.aborted) return NOTHING;
     let undo = NOTHING;
     let isOver = false;

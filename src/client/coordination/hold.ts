@@ -86,8 +86,8 @@ export class Hold implements AsyncDisposable {
    */
   async release(): Promise<void> {
     this.#unguard();
-    // Revoke the lease even if this client considers it lost, because it may still exist in the cluster. Wait for the
-    // revocation only if the lease was not lost.
+    // Always revoke the lease: even if this client considers it lost, it may still exist in the cluster. A lost lease
+    // is revoked in the background, without waiting.
     this.#released ??= this.#lease.end();
     if (!this.lost.aborted) await this.#released;
   }
@@ -98,8 +98,8 @@ export class Hold implements AsyncDisposable {
 }
 
 /**
- * One attempt to acquire a lock or similar resource. `patience` holds the caller's deadline and abort signal, and `who`
- * identifies the program.
+ * The context of one attempt to acquire a lock or similar resource: the lease for its keys, the caller's deadline and
+ * abort signal (`patience`), and a text that identifies this program (`who`).
  */
 export interface Attempt {
   readonly lease: Lease;
@@ -108,9 +108,9 @@ export interface Attempt {
 }
 
 /**
- * Runs `attempt`, which tries to acquire a lock or similar resource, with a new lease. The attempt attaches all its
- * keys to that lease. If the attempt fails, the lease is revoked, which deletes the keys and makes delayed writes fail.
- * If the lease expired because the program was paused or disconnected, the attempt is repeated with another lease.
+ * Grants a lease and calls `attempt`, which tries to acquire a lock or similar resource by writing keys with that
+ * lease. If the attempt fails, this function revokes the lease. That deletes the keys, and any write of the attempt
+ * that is still in flight then fails. If the lease or the session was lost, the attempt is repeated with a new lease.
  */
 export async function attempted<T>(
   { calls, leases, who }: Tools,
@@ -135,8 +135,8 @@ export async function attempted<T>(
 }
 
 /**
- * Error codes that mean that a write's lease or session is no longer usable. The attempt to acquire the lock then
- * starts over.
+ * Error codes which show that the client's lease or session is gone. After one of these errors, the client starts a new
+ * attempt to acquire the lock.
  */
 const TOO_LATE: ReadonlySet<string> = new Set(['LEASE_NOT_FOUND', 'SESSION_EXPIRED', 'SESSION_NOT_OWNED']);
 

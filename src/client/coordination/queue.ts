@@ -7,8 +7,8 @@ import { attempted, type Held, Hold, type HoldOptions, type Tools } from './hold
 import { lineText, ticketText, turn } from './line.ts';
 
 /**
- * Number of items that a worker fetches in its first read when it looks for an unclaimed item. Each worker claims one
- * item and most queues have fewer workers than this, so the first read usually finds an unclaimed item.
+ * Number of queue items that a worker reads at first when it looks for an unclaimed item. Each worker claims only one
+ * item at a time. So with fewer workers than this, a single read is enough.
  */
 const FIRST_LOOK = 32;
 
@@ -83,9 +83,9 @@ export class Queue {
           continue;
         }
         const taken = `${this.#taken}${item.slice(this.#items.length)}`;
-        // The put need not check for an existing claim, because only the first worker in the wait queue claims items. A
-        // paused worker loses that position only when it loses its lease. The put then fails, because it uses that
-        // lease.
+        // Claim the item with an unconditional put. Two workers cannot claim the same item, because idle workers form a
+        // queue and only the first of them claims. If this worker is no longer first, its lease has expired, and a put
+        // with an expired lease fails.
         const claim = { put: taken, value: who, lease } as const;
         const isThere = { key: item, operator: '>', version: 0 } as const;
         const take = { when: [isThere], do: [claim, leave, { get: item }] } as const;
@@ -99,7 +99,7 @@ export class Queue {
 
   /**
    * Returns the key of the oldest unclaimed item (null if there is none) and the revision that was read. It usually
-   * needs only one round trip, which matters because all other idle workers wait meanwhile.
+   * takes one round trip. Speed matters here, because only one worker at a time can look for an item.
    */
   async #look(limits: CallLimits): Promise<{ readonly revision: number; readonly item: string | null }> {
     const first = { scan: { prefix: this.#items }, keysOnly: true, limit: FIRST_LOOK } as const;
@@ -113,8 +113,9 @@ export class Queue {
   }
 
   /**
-   * Finds the oldest unclaimed item by scanning all claims and then the items. It may miss an item that is released
-   * during the scans. `take` then learns of that item from its watch.
+   * Finds the oldest item that no worker has claimed, by scanning first the claims and then the items. It may miss an
+   * item that a worker releases during the scans. That is harmless, because `take` then watches the queue and looks
+   * again.
    */
   async #firstFree(limits: CallLimits): Promise<string | null> {
     const { store } = this.#tools;

@@ -51,8 +51,8 @@ export class WaitDeadline {
   }
 
   /**
-   * Runs a request, and retries it while it fails with OVERLOADED. Giving up instead would cost the program its
-   * position in the wait queue.
+   * Runs a request, and retries it as long as it fails with OVERLOADED. Without the retries, a program that waits for a
+   * lock would lose its position among the waiting programs.
    */
   async insist<T>(ask: (limits: CallLimits) => Promise<T>): Promise<T> {
     for (;;) {
@@ -80,9 +80,9 @@ export class WaitDeadline {
   }
 
   /**
-   * Waits for a change to the given keys. The caller must read the keys again afterwards, because this method also
-   * resolves without a change: at the deadline, on an abort, or if revision `from` was compacted. Throws if the signal
-   * `lost` aborts.
+   * Waits until one of the given keys changes. Also resolves without a change at the deadline, when the call is
+   * aborted, or if revision `from` was compacted. The caller must therefore read the keys again afterwards. Throws if
+   * `lost`, the signal that reports the loss of the caller's lease, aborts.
    */
   async change({ in: target, from, filter }: Change, lost?: AbortSignal): Promise<void> {
     lost?.throwIfAborted();

@@ -35,8 +35,8 @@ export class ClusterView {
    */
   learn({ term, membersIndex, members }: Topology): boolean {
     this.#term = Math.max(this.#term, term);
-    // Ignore a membership with an older log index only if its member ids differ. A report with the same ids may contain
-    // newer addresses.
+    // Ignore a report that has an older membership index and lists different members. If it lists the same members,
+    // accept it despite its index, because their addresses may be newer.
     if (membersIndex < this.#membersIndex && idsOf(members) !== idsOf(this.#members)) return false;
     this.#membersIndex = Math.max(this.#membersIndex, membersIndex);
     this.#members = members;

@@ -83,7 +83,7 @@ export class Connections {
     return leaderAmong(this.links());
   }
 
-  /** Returns the `Link` (the state of an established connection); undefined before the handshake or after closing. */
+  /** Returns the state of an established connection; undefined if its handshake is incomplete or it has closed. */
   linkOf(connection: ConnectionId): Link | undefined {
     const phase = this.#byConnection.get(connection)?.phase;
     return phase?.kind === 'open' ? phase.link : undefined;
@@ -200,8 +200,8 @@ export class Connections {
         this.drop(phase.connection, new QuorateError('UNAVAILABLE', 'it is no longer a member'), now);
         break;
       case 'open':
-        // Keep using the former member until a current member is connected: the former member may still forward
-        // requests.
+        // This node is no longer a member. Stop using it only once the client is connected to another usable node.
+        // Until then, this node may still be able to forward requests to the cluster.
         phase.link.leaving ||= [...this.#endpoints.values()].some(
           (other) => other.isUsable && this.#isKnown(other),
         );
@@ -210,8 +210,9 @@ export class Connections {
   }
 
   /**
-   * Opens the connections that are due, and closes those that are dead or no longer needed. `isListening` is true just
-   * after this process was stalled. No connection times out then, because the sockets may hold unread data.
+   * Opens the connections whose reconnect delay is over, and closes those that are dead or no longer needed.
+   * `isListening` is true shortly after this process was paused. Connections do not time out during that period,
+   * because the nodes' replies may be waiting unread in the sockets.
    */
   advance(now: Millis, isListening: boolean): void {
     for (const endpoint of this.#endpoints.values()) {
@@ -241,8 +242,8 @@ export class Connections {
   }
 
   /**
-   * Sends the pings that are due. Call it after requests were dispatched, because a connection with requests in flight
-   * is pinged sooner than an idle one.
+   * Sends the pings that are due. Call it after sending the queued requests: a connection with requests in flight has a
+   * shorter ping interval, so sending a request can make a ping due.
    */
   pingTheSilent(now: Millis): void {
     for (const link of this.links()) {

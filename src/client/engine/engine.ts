@@ -58,9 +58,9 @@ export class Engine {
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;
   /**
-   * The end of the grace period that starts when the engine's timer fires late. The process was busy or paused, so
-   * answers may be waiting unread in the sockets. Until this time, no request in flight times out or moves to another
-   * node.
+   * Until this time, requests in flight neither time out nor are resent to another node. It is set when the engine's
+   * timer fires late. A late timer means that this process was busy or paused, so answers may be waiting unread in the
+   * sockets.
    */
   #listensUntil: Millis = 0;
 
@@ -92,8 +92,8 @@ export class Engine {
   }
 
   /**
-   * Returns false if `submit` would refuse an ordinary request because of overload. The caller can then skip encoding
-   * the request.
+   * Returns false if the client's queue is so full that `submit` would refuse a read or a put. The caller can then skip
+   * encoding the request.
    */
   admits(timeoutMs: Millis, now: Millis): boolean {
     return this.#phase !== 'running' || this.#requests.waiting.admits(timeoutMs, now);
@@ -259,9 +259,9 @@ export class Engine {
    */
   #forgiveOwnPause(now: Millis): void {
     const pausedMs = now - this.#wakeAt;
-    // If the timer fired late, suspend request timeouts for a short grace period, so that the sockets can be read
-    // first. Never start two grace periods in a row, or nothing would time out in a process whose timers are always
-    // late.
+    // If the timer fired late, answers may be waiting unread in the sockets, so suspend timeouts for `LISTEN_MS`. Skip
+    // this if the late timer is the one that ends such a suspension. Otherwise nothing would ever time out in a process
+    // whose timers are always late.
     if (pausedMs > LISTEN_MS && this.#wakeAt !== this.#listensUntil) this.#listensUntil = now + LISTEN_MS;
     if (pausedMs < OWN_PAUSE_MS) return;
     this.#connections.forgive(pausedMs);

@@ -113,8 +113,8 @@ export class Requests {
    */
   answered(link: Link, message: Answered, now: Millis): boolean {
     const asked = this.#open.inFlight(link, message.id);
-    // Accept the answer to a read even if the read was meanwhile resent to another node. The answer may have been late
-    // because it is large, and the other node's answer would take just as long.
+    // Accept a late answer to a read even if the read has since been resent to another node. If the answer was slow
+    // because it is large, waiting for the other node would take just as long again.
     const request = asked ?? (message.type === 'answer' ? this.#open.get(message.id) : undefined);
     if (request === undefined) return true;
     if (!answers(request, message)) return false;
@@ -136,16 +136,17 @@ export class Requests {
     if (request === undefined) return;
     const error = untraced(() => fromFailedMessage(failed));
     const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';
-    // Do not retry after a TIMEOUT from the node if the caller's deadline has almost passed. That is the usual case,
-    // unless the caller's timeout is longer than the maximum that the node allows.
+    // A node that reports TIMEOUT has usually used up nearly all of the caller's time, so a retry is pointless. Retry
+    // only if time is left, which happens when the node has capped a long timeout at its own maximum.
     const isOver = error.code === 'TIMEOUT' && request.deadline - now < MOVE_MIN_MS;
     const mayGoOn = this.#retry && safe && error.retryable && !isOver;
     if (!mayGoOn) return this.#fail(request, failures.lastWord(request, error));
     link.release(request);
     if (error.outcome === 'not-applied') this.#overtaking.refused(request);
     else this.#markUnknown(request);
-    // Release the write's sequence number, because the retry may come much later. A session has a limited window of
-    // outstanding numbers, so keeping this one could block later writes, including deletions that free space.
+    // If the write was certainly not applied, release its session sequence number; the retry gets a new one. A session
+    // has a limited window of numbers. Holding one during a long retry delay could block later writes, even the
+    // deletions that would free space on a full cluster.
     if (!request.outcomeUnknown) renumber(request);
     request.bestError = failures.betterError(request.bestError, error);
     // Prefer another node for the retry. The exception is a write that the leader refused with OVERLOADED, because
@@ -203,9 +204,9 @@ export class Requests {
   }
 
   /**
-   * Fails the requests whose deadline has passed. `isListening` is true just after this process was stalled. Requests
-   * in flight are then skipped, because their answers may be waiting unread in a socket. `whyWaiting` returns the error
-   * for a request that is still queued.
+   * Fails the requests whose deadline has passed. `isListening` is true shortly after this process was paused. Requests
+   * in flight do not time out during that period, because their answers may be waiting unread in a socket. `whyWaiting`
+   * builds the error for a request that times out while it is queued.
    */
   expire(now: Millis, isListening: boolean, whyWaiting: (request: Request) => QuorateError): void {
     for (const request of this.#open.dueBy(now)) {

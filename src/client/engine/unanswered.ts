@@ -27,9 +27,9 @@ function leaveOutdated(link: Link, open: OpenRequests, now: Millis): void {
 }
 
 /**
- * Schedules the requests in flight at an unresponsive node to be resent to another node. Requests that were already
- * resent stay. If their second node does not answer either, a large answer is probably saturating the client's own
- * network, and resending would not help.
+ * Schedules the requests in flight at an unresponsive node to be resent to another node. Only first attempts are
+ * resent. If a second node also seems unresponsive, the likely cause is a large answer that saturates the client's own
+ * network, and a third attempt would not help.
  */
 function leaveSilent(link: Link, open: OpenRequests): void {
   for (const request of open.allInFlight(link)) {

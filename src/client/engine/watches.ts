@@ -34,7 +34,7 @@ export class Watches {
   readonly #open = new Map<WatchId, OpenWatch>();
   /** Watches that are waiting to be attached to a node. */
   readonly #waiting = new Set<OpenWatch>();
-  /** New watches that no node has accepted yet. The start timeout applies only to these. */
+  /** New watches that no node has accepted yet. A watch can time out only while it is in this set. */
   readonly #untaken = new Set<OpenWatch>();
   #news: WatchNews[] = [];
   #lastId: WatchId = 0;
@@ -84,8 +84,8 @@ export class Watches {
   heard(link: Link, message: WatchMessage, now: Millis): string | null {
     if (message.type === 'progress')
       return this.#told(link, message.id, now, (watch) => watch.progress(message));
-    // Copy the events of an incomplete revision. They will be buffered, and a view would keep the whole frame in
-    // memory.
+    // If more events of this revision will follow, these events must be buffered. Copy their bytes in that case,
+    // because `message.events` points into the received frame and would keep all of it in memory.
     const encoded = message.more ? new Uint8Array(message.events) : message.events;
     const events = decodeWatchEvents(encoded, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
     if (!events.ok) return events.reason;
@@ -253,8 +253,8 @@ export class Watches {
   }
 
   /**
-   * Returns when the next timeout or retry of a watch is due. Overdue retries are left out: they are waiting for a
-   * usable node, and the next connection event triggers them.
+   * Returns when the next timeout or retry of a watch is due. Ignores retries that are already overdue. Those watches
+   * are waiting for a usable node, so a connection event will wake them and they need no timer.
    */
   wakeAt(now: Millis): Millis {
     let wakeAt = this.#open.size === 0 ? Infinity : this.#nextCheck;

@@ -39,7 +39,8 @@ export interface Commit {
 
 /**
  * Base of the backoff after a conflict, in milliseconds. The delay is random, up to this value times the number of
- * attempts. It grows linearly, because exponential backoff would let new transactions starve those that have waited.
+ * attempts so far. With exponential backoff, a transaction that has lost several times would retry so rarely that new
+ * transactions would starve it.
  */
 const PAUSE_MS = 25;
 

@@ -10,7 +10,8 @@ type AnySteps = readonly AnyStep[];
 type AnyTxn = Txn<AnySteps, AnySteps, unknown>;
 
 /**
- * Copies a transaction's steps, which are needed to decode the reply. The program may modify the originals meanwhile.
+ * Copies a transaction's steps for decoding the reply later, because the program may modify the original steps while
+ * the request is in flight.
  */
 export function askedBy(txn: AnyTxn): AnyTxn {
   return { do: txn.do.map(copyOf), otherwise: (txn.otherwise ?? []).map(copyOf) };

@@ -122,8 +122,8 @@ export interface NestedStep<In = Value> {
 }
 
 /**
- * Makes unknown fields in a step a compile error. TypeScript allows extra fields where it infers a type, so a misspelt
- * `ifRevision` would otherwise be refused only at run time.
+ * A transaction type in which an unknown field in a step is a compile error. TypeScript skips its check for excess
+ * properties when it infers a generic type. Without this type, a misspelt `ifRevision` would fail only at run time.
  */
 export type SpeltTxn<Do extends AnySteps, Otherwise extends AnySteps, In> = Txn<Do, Otherwise, In> & {
   readonly do: Spelt<Do>;

@@ -55,7 +55,8 @@ export class Lease implements AsyncDisposable {
    * client. It does not abort after this handle's own `revoke`.
    */
   get lost(): AbortSignal {
-    // Check the expiry here too: after a pause of the process, a program may read `lost` before the timer fires.
+    // Check for expiry now instead of relying on the timer. After a pause of the process, the program may read this
+    // signal before the overdue timer fires.
     if (this.#holder.now() >= this.#livesUntil) this.abandon(notRenewed(this.id, this.#failure));
     return this.#lost.signal;
   }

@@ -40,9 +40,12 @@ const NO_OPTIONS = {};
 export class Leases {
   readonly #calls: Calls;
   readonly #kept = new Set<Lease>();
-  /** The promise of `endAll`; null until the client starts to close. Once it is set, `keep` refuses new leases. */
+  /** Set when the client starts to close, and resolves when its leases are revoked. While set, `keep` throws CLOSED. */
   #ended: Promise<void> | null = null;
-  /** Grants and revocations in progress. `endAll` waits for them, since a pending grant may still create a lease. */
+  /**
+   * The lease grants and revocations in progress. A closing client waits for them, so that it can also revoke a lease
+   * that is granted at the last moment.
+   */
   readonly #underWay = new Set<Promise<unknown>>();
 
   /** Internal: programs use `db.leases` instead. */
@@ -67,8 +70,8 @@ export class Leases {
   }
 
   /**
-   * Grants a lease that the SDK renews. A grant can take longer than the time to live, for example during an election.
-   * The lease may then have expired already, so it is revoked and another one is requested.
+   * Grants a lease that the SDK renews. If the request takes longer than the lease's time to live, for example during
+   * an election, the new lease may already have expired. This method then revokes it and requests another.
    */
   async #granted(options: GrantOptions): Promise<Lease> {
     checkNames('grant', options);

@@ -30,8 +30,8 @@ export class Calls {
   }
 
   /**
-   * Sends a write of a kind that may be refused under overload (wire/operations/write-priority.ts). If the client is
-   * overloaded, the write is refused without calling `make`.
+   * Sends a write that the client may refuse when it is overloaded, such as a put (wire/operations/write-priority.ts).
+   * `make` builds the operation, and is not called if the write is refused.
    */
   writeDeferrable(options: CallOptions, make: () => Operation): Promise<Answer> {
     return this.#begun(options, (limits) => this.driver.refusal(limits) ?? this.#write(make(), limits));
@@ -41,7 +41,7 @@ export class Calls {
     return this.#begun(options, (limits) => this.#write(operation, limits));
   }
 
-  /** Sends a read. If the client is overloaded, the read is refused without calling `make`. */
+  /** Sends a read. `make` builds the query, and is not called if the client is overloaded and refuses the read. */
   read(options: ReadOptions, make: () => AnyQuery): Promise<Answer> {
     return this.#begun(
       options,
@@ -72,9 +72,9 @@ export class Calls {
   }
 
   /**
-   * Returns the store's current revision. Until the answer arrives, this client's new writes are delayed, so that they
-   * get higher revisions. Otherwise a program that starts a watch at the current revision and then writes could miss
-   * its own write.
+   * Returns the store's current revision, and delays this client's new writes until the answer arrives. These writes
+   * therefore get higher revisions than the result. Otherwise a program could start a watch, write a key, and never see
+   * that write in the watch.
    */
   async presentBeforeWrites(key: Uint8Array, limits: CallLimits): Promise<number> {
     const letGo = this.driver.holdWrites();

@@ -91,10 +91,11 @@ export class Driver {
   }
 
   /**
-   * Returns a promise rejected with OVERLOADED if the engine would refuse a request now; otherwise returns null. Calls
-   * that are refused in the same event-loop turn share one error, because creating an error for each would slow down an
-   * overloaded program further. While tracing is on, this method always returns null, so that each call is submitted,
-   * refused and traced separately.
+   * Returns a promise rejected with OVERLOADED if the client's queue is too full for another request; otherwise null.
+   * All calls that are refused in one event-loop turn share the promise, because creating an error for each is slow.
+   *
+   * While tracing is on, this method always returns null. The engine then refuses each call separately, so that each
+   * call appears in the trace.
    */
   refusal({ timeoutMs }: CallLimits): Promise<never> | null {
     if (this.#engine.admits(timeoutMs, this.#platform.now()) || this.#platform.trace?.isOn() === true)
@@ -225,9 +226,8 @@ export class Driver {
     // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
     for (const settlement of settled) settle(settlement);
     if (news.length === 0) return;
-    // If calls were just answered, defer the watch notifications to the end of the event-loop turn, so that the
-    // callers' follow-up requests are sent first. Notifying a hundred watchers would delay those requests by a
-    // millisecond.
+    // If some calls have just completed, notify the watchers only at the end of the event-loop turn. The callers can
+    // then send their next requests first. Notifying a hundred watchers takes about a millisecond.
     const callersGoOn = settled.length > 0 || this.#news.length > 0;
     for (const each of news) this.#news.push(each);
     if (callersGoOn) this.#planFlush();

@@ -43,7 +43,7 @@ export class Freshness {
     this.#askLater();
   }
 
-  /** Records that the copy was reloaded by a linearizable read that was sent at `askedAt` or later. */
+  /** Records that the cache was reloaded from a snapshot that contains every write acknowledged before `askedAt`. */
   readAnew(askedAt: number): void {
     this.#completeAt = Math.max(this.#completeAt, askedAt);
   }

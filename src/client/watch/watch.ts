@@ -34,9 +34,7 @@ interface Beginning {
 
 interface Told<Out> {
   readonly batch: WatchBatch<Out>;
-  /**
-   * The encoded size of the batch. Once the program has read the batch, flow control lets the node send this much more.
-   */
+  /** The batch's encoded size. Once the program has read the batch, the node may send this many more bytes. */
   readonly bytes: number;
 }
 
@@ -146,7 +144,10 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
     this.#stream = this.#calls.driver.watch(terms, timeoutMs, (news) => this.#hear(news, tellsProgress));
   }
 
-  /** Queues a notification for the loop. Events are copied at once, so that they do not keep their frame in memory. */
+  /**
+   * Queues changes, progress or an error for the program's `for await` loop. Events are copied at once, so that they do
+   * not keep the received network frame in memory.
+   */
   #hear(news: WatchNews, tellsProgress: boolean): void {
     switch (news.type) {
       case 'ended':
@@ -184,8 +185,8 @@ export class Watch<Out = Uint8Array> implements AsyncIterable<WatchBatch<Out>>, 
           if (this.#over.signal.aborted) return;
           yield this.#snapshotBatch(page);
         }
-        // Open the watch without a timeout. `timeoutMs` applies only to starting the watch, and delivering the snapshot
-        // has already started it.
+        // Subscribe to the changes after the snapshot, without a timeout. The option `timeoutMs` limits only the start
+        // of a watch, and this watch started when it delivered the snapshot.
         this.#open(plan, from, Infinity);
       }
       for (;;) {

@@ -2,9 +2,9 @@
  * Makes a program's writes to the same key take effect in the order of the calls, even if the program does not await
  * each write.
  *
- * Normally all writes use one connection, to the leader or to a node that forwards them, and that connection keeps
- * their order. A *blocker* is a write that waits for a retry or was sent on another connection, for example to the
- * previous leader. Later writes to its key wait until the blocker is settled or sent on the current connection.
+ * Normally all writes use one connection, which keeps them in order. A write could lose its place in that order if it
+ * waits for a retry, or is in flight on another connection (such as the one to the previous leader). Such a write is
+ * called a *blocker*. Later writes to its key wait until it has completed or was resent on the current connection.
  */
 import { Lane } from './lane.ts';
 import type { LeaderView } from '../state/link.ts';
@@ -27,12 +27,12 @@ interface BlockedKey {
 
 export class KeyOrder {
   /**
-   * Used to detect a change of the connection that carries writes. Holds the latest leader report that arrived on that
-   * connection; null if no connection carries writes. Reports are compared by object identity, so a new report on the
-   * same connection also counts as a change.
+   * The latest report of term and leader from the node to which writes are sent; null if there is no such node. When
+   * this object is replaced, new writes may take another path to the leader than those in flight. Reports are compared
+   * by object identity, so every new report counts as such a change.
    */
   #way: LeaderView | null = null;
-  /** The keys whose new writes must wait for earlier writes. `letGo` removes a key once the wait is over. */
+  /** The keys for which new writes must wait until earlier writes have completed or were resent. */
   readonly #keys = new Map<string, BlockedKey>();
   /**
    * Keys whose later writes no longer have to wait for earlier writes. The next call of `letGo` releases the waiting
@@ -41,17 +41,19 @@ export class KeyOrder {
   #free: string[] = [];
 
   /**
-   * Records which connection carries writes from now on. If the connection has changed, each write in flight that
-   * belongs to a session starts to block later writes to its key. Returns all writes in flight if the connection has
-   * changed, and an empty list otherwise.
+   * Detects whether the route for writes has changed: writes now use another connection, or its node has sent a new
+   * report of the leader. After a change, the writes in flight could be applied after newer writes. So later writes to
+   * the same keys are held back, if the write in flight has a session.
+   *
+   * Returns the writes in flight if the route has changed, and an empty list otherwise.
    */
   follow({ way: link }: Routes, open: OpenRequests): readonly Request[] {
     const way = link?.view ?? null;
     if (way === this.#way) return [];
     this.#way = way;
     const before = open.all(({ work, place }) => work.kind === 'write' && place.at === 'inFlight');
-    // Only writes in a session (`slot` is set) block later writes to their key. A write without a session cannot be
-    // resent if its node stops answering, so it could block the later writes until they time out.
+    // Hold back later writes to a key only if the write in flight has a session (`slot` is set). Without a session,
+    // that write cannot be resent if its node stops answering, and the later writes would wait until they time out.
     for (const request of before) if (request.slot !== null) this.block(request);
     return before;
   }
@@ -76,8 +78,9 @@ export class KeyOrder {
   }
 
   /**
-   * Returns when to retry a write: at the time `at`, but not before the retries already scheduled for the same key. A
-   * write whose timer fired earlier would have to wait for those retries, and would have no timer left to wake it.
+   * Returns when to retry a write: at `at`, or at the time of the latest retry scheduled for the same key if that is
+   * later. Retries of writes to one key are sent in order, so an earlier timer would fire while this write still cannot
+   * be sent.
    */
   turnOf(request: Request, at: Millis): Millis {
     const state = this.#keys.get(keyOf(request) ?? '');
@@ -127,8 +130,8 @@ export class KeyOrder {
  * Whether the write `by` must wait for another write to the same key (the first argument). Normally `by` waits for
  * every earlier write.
  *
- * If `by` already has a sequence number, it does not wait for two kinds of earlier writes. They may be unable to
- * proceed until `by` has completed, so waiting could deadlock:
+ * There is an exception if `by` already has a session sequence number. A session has a limited window of numbers, so an
+ * earlier write may itself be waiting for `by` to free one. To avoid a deadlock, `by` does not wait for:
  *
  * - a write that has no sequence number
  * - a write that has a higher sequence number in the same session

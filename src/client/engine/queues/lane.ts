@@ -1,7 +1,7 @@
 /**
- * A lane is a queue of requests. It is a doubly linked list, so a request can be removed from any position. The
- * pointers are fields of the requests. A Set is not used because its discarded hash tables would keep completed
- * requests in memory (see state/open-requests.ts).
+ * A queue of requests, implemented as a doubly linked list so that a request can be removed from any position. The list
+ * pointers are fields of the requests. A Set would load the garbage collector more: the internal tables that a Set
+ * discards still refer to completed requests (see state/open-requests.ts).
  */
 import type { Request } from '../state/request.ts';
 
@@ -18,7 +18,7 @@ export class Lane {
     return this.#first;
   }
 
-  /** Inserts `request` in front of the request `behind`, which must be in this queue. Appends if `behind` is null. */
+  /** Inserts `request` into the queue. `behind` is the queued request that will follow it; null appends it. */
   push(request: Request, behind: Request | null = null): void {
     const before = behind === null ? this.#last : behind.before;
     request.lane = this;
@@ -66,8 +66,8 @@ export class Lane {
 }
 
 /**
- * Iterates over the queues `one` and `other`, merged by arrival order. Once `mayGo` returns false, only the requests
- * from `one` are yielded.
+ * Iterates over two queues at once, in the order in which their requests were queued. `mayGo` is called before each
+ * request from `other`. Once it returns false, the rest of `other` is skipped.
  */
 export function* inTurn(one: Lane, other: Lane, mayGo: () => boolean): Generator<Request> {
   let [first, second] = [one.first, other.first];

@@ -30,8 +30,8 @@ export class Overtaking {
    */
   #inFlight: Map<string, Set<Request>> | null = null;
   /**
-   * The `#inFlight` index is kept at least until the counter `#sends` passes this value. Dropping it sooner would mean
-   * rebuilding it for every occasional refusal.
+   * The index of writes in flight (`#inFlight`) is kept until the number of sent requests (`#sends`) exceeds this
+   * value. If it were dropped as soon as no retry is pending, each occasional refusal would have to rebuild it.
    */
   #keptUntil = 0;
 
@@ -52,8 +52,9 @@ export class Overtaking {
   }
 
   /**
-   * Records that a write with an unknown outcome may be retried. Only writes that are sent from now on can be applied
-   * ahead of this write. Writes that were already sent cannot, because a connection keeps its writes in order.
+   * Records that a write with an unknown outcome may be retried. From now on, sending another write to its key can make
+   * that retry unsafe. Writes that were sent earlier do not count: a connection keeps its writes in order, so they
+   * cannot have been applied ahead of this write.
    */
   markUnknown(request: Request): void {
     this.#keep(request, this.#sends);
@@ -74,8 +75,9 @@ export class Overtaking {
   }
 
   /**
-   * Whether a retry must wait because a later write to the same key is in flight. If the later write is applied, the
-   * retry is dropped. If the later write is refused too, both writes are sent again in their original order.
+   * Whether the retry of a write must wait for the answer to a later write to the same key. If the later write is
+   * applied, the earlier write fails without a retry. If the later write is also refused, both are resent in their
+   * original order.
    */
   mustWait(request: Request, open: OpenRequests): boolean {
     if (request.behindSend === null) return false;

@@ -2,15 +2,18 @@ import type { Millis } from '../rules/timing.ts';
 
 /**
  * Estimates how long a new request would wait in the client's send queue, from the rate at which requests leave the
- * queue. The rate is measured only while the queue is non-empty and moving. If the queue is stalled, the estimate uses
- * a fixed optimistic rate, because a stall suggests a missing leader rather than overload.
+ * queue. The rate is measured only while requests are both waiting and leaving. If none are leaving, the cause is
+ * probably a missing leader rather than overload, so the estimate uses a fixed high rate instead.
  */
 
-/** The rate assumed until one is measured, in requests per millisecond. It is typical of a cluster on fast machines. */
+/**
+ * The assumed rate at which requests leave the send queue, per millisecond, while no measurement is available. It is
+ * typical of a cluster on fast machines.
+ */
 const BEST_PER_MS = 8;
 /**
- * Minimum duration of a measurement of the dequeue rate. The rate is used only after this time and after
- * `KNOWN_AFTER_LEFT` requests have left the queue, because a smaller sample is mostly noise.
+ * The measured rate at which requests leave the queue is used only if it covers at least this many milliseconds and
+ * `KNOWN_AFTER_LEFT` requests. A smaller sample is mostly noise.
  */
 const KNOWN_AFTER_MS = 100;
 const KNOWN_AFTER_LEFT = 64;

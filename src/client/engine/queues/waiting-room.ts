@@ -18,8 +18,8 @@ export class WaitingRoom {
   readonly #aheadLane = new Lane();
   readonly #leaderLane = new Lane();
   /**
-   * Writes that have no session sequence number yet. Under overload there can be thousands of them. They have their own
-   * queue, so that the sender can skip them all at once while the session has no free sequence number.
+   * The queue of writes that still need a sequence number from the client's session. Under overload it can hold
+   * thousands of writes. Keeping them separate lets the engine skip them all at once while no sequence number is free.
    */
   readonly #unnumberedLane = new Lane();
   readonly #anyLane = new Lane();
@@ -32,7 +32,10 @@ export class WaitingRoom {
   #lastHold = 0;
   /** The handles of the `holdWrites` calls that have not been released yet, oldest first. */
   readonly #holds = new Set<number>();
-  /** Maps each write that `holdWrites` is delaying to the handle of the last `holdWrites` call before that write. */
+  /**
+   * The writes that were submitted while `holdWrites` was in effect. Each maps to the newest `holdWrites` handle at
+   * that time, and waits until that handle and all older ones are released.
+   */
   readonly #heldBack = new Map<Request, number>();
   readonly order = new KeyOrder();
   readonly #pace = new QueuePace();
@@ -46,9 +49,13 @@ export class WaitingRoom {
   }
 
   /**
-   * Yields the queues in sending order: urgent requests, then requests for the leader, then reads that any node can
-   * serve. These reads have their own queue so that they do not wait when the leader's connection is full. `hasNumber`
-   * returns whether the session has a sequence number for another write.
+   * Yields the queues of requests in the order in which they are sent:
+   *
+   * 1. urgent requests, such as lease renewals
+   * 2. requests for the leader
+   * 3. reads that any node can serve; they are separate so that a full connection to the leader does not delay them
+   *
+   * `hasNumber` returns whether the session has a free sequence number for another write.
    */
   *queues(hasNumber: () => boolean): Generator<Iterable<Request>> {
     yield this.#aheadLane;
@@ -78,8 +85,8 @@ export class WaitingRoom {
   }
 
   /**
-   * Whether the queue can take a request that is exempt from the normal overload check (see `isNeverRefused`). The
-   * limit for such requests is twice `WAITING_MAX`, or three times `WAITING_MAX` for urgent requests.
+   * Whether the queue has room for a request that bypasses the normal overload check, such as a deletion. For these
+   * requests the queue limit is twice `WAITING_MAX`. For urgent ones, such as lease renewals, it is three times.
    */
   hasRoomFor(work: Work): boolean {
     return this.size < (isUrgent(work) ? 3 : 2) * WAITING_MAX;

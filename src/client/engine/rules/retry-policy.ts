@@ -34,9 +34,9 @@ function doubled(baseMs: Millis, attempt: number, capMs: Millis): Millis {
 }
 
 /**
- * A token bucket that limits retries. First attempts and time add tokens, and each retry takes one. A retry that
- * succeeds returns its token, so only unsuccessful retries are limited, and a burst of refused requests can proceed
- * quickly once the cluster has capacity.
+ * A token bucket that limits retries. Each retry takes one token. The bucket refills with time and with each new
+ * request. A successful retry returns its token, so that a burst of refused requests can be retried quickly once the
+ * cluster has capacity again.
  */
 export class RetryBudget {
   #tokens = BUDGET_CAP;

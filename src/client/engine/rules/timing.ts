@@ -5,7 +5,7 @@
  *
  *   PING_IDLE_MS  after the last frame   an idle connection is pinged
  *   PING_BUSY_MS  after the last frame   a connection with requests or watches is pinged
- *   SUSPECT_MS    after the ping         the node gets no new requests, and its reads move to another node
+ *   SUSPECT_MS    after the ping         the node gets no new requests, and repeatable ones are resent elsewhere
  *   DEAD_MS       after the ping         the connection is closed, and its requests are retried or fail
  */
 export const PING_IDLE_MS = 1_500;
@@ -25,8 +25,8 @@ export const PING_HEARD_MS = 10_000;
 export const DIAL_MS = 10_000;
 
 /**
- * Delay before connecting to a newly discovered member. The delay lets a short-lived program exit before it starts a
- * DNS lookup of the member's name. If no name server answers, that lookup keeps Node.js from exiting for ten seconds.
+ * Delay before connecting to a newly discovered member. Connecting starts a DNS lookup, and an unanswered lookup keeps
+ * Node.js from exiting for ten seconds. With the delay, a short-lived program exits before the lookup starts.
  */
 export const DISCOVERED_MS = 250;
 
@@ -62,23 +62,23 @@ export function patienceMs(leftMs: number): number {
 }
 
 /**
- * How long a node may be unaware of the newest leader before its requests are resent to another node. In a healthy
- * cluster all nodes learn of a new leader almost at once, so such a node is probably a partitioned former leader.
+ * If a node has not learned of the newest leader within this time, the client resends that node's requests to another
+ * node. Healthy nodes learn of a new leader almost at once, so such a node is probably a partitioned former leader.
  */
 export const OUTDATED_MS = 100;
 
 /**
- * The lowest upload speed that the client assumes (1 Mbit/s). It is also the estimate until the speed is measured.
- * Timeouts are extended by the estimated upload time, because a large upload delays pings and makes the node seem dead.
- * A premature retry would send a second copy over the same slow network, and neither copy would arrive in time.
+ * The lowest upload speed that the client assumes (1 Mbit/s), and the estimate until it has measured the speed. The
+ * client extends its ping and resend timeouts by the estimated upload time. Otherwise a large upload would make the
+ * node seem dead, and the client would send a second copy over the same slow network.
  */
 export const UPLOAD_BYTES_PER_MS_MIN = 125;
 /** Uploads up to this size are assumed to take no time, and are not used to measure the upload speed. */
 export const UPLOAD_BYTES_MIN: number = 64 * 1024;
 /**
- * Maximum bytes in flight on a connection whose upload speed has not been measured yet. A single larger request is
- * still sent. The limit keeps a hung node detectable in about 5 s: uploading this much extends the ping timeout by at
- * most 1.6 s (the 192 KiB beyond `UPLOAD_BYTES_MIN`, at 1 Mbit/s).
+ * Maximum bytes in flight on a connection whose upload speed has not been measured yet. A larger request is sent alone.
+ * Bytes in flight extend the ping timeout by their estimated upload time, which delays the detection of a hung node.
+ * This limit keeps that delay to 1.6 s (the 192 KiB beyond `UPLOAD_BYTES_MIN`, at 1 Mbit/s).
  */
 export const FIRST_UPLOAD_BYTES_MAX: number = 256 * 1024;
 
@@ -103,9 +103,7 @@ export function answerWithinMs(leftMs: number): number {
   return Math.max(1, Math.floor(leftMs - marginMs));
 }
 
-/**
- * Time to live of a session: the cluster removes a session that is not renewed for this long. It outlasts a failover.
- */
+/** The cluster removes a session that is not renewed for this long. The time is long enough to survive a failover. */
 export const SESSION_TTL_MS = 60_000;
 /** Number of renewals of a session or lease per time to live. Renewing early leaves time to retry a failed renewal. */
 export const RENEWALS_PER_TTL = 3;
@@ -119,7 +117,8 @@ export const SESSION_AGAIN_MS = 30_000;
 /** Timeout of each cleanup step, such as revoking a lease, ending the session or closing the sockets of a client. */
 export const FAREWELL_MS = 1_000;
 /**
- * Maximum number of writes in flight per session. It is below the 1,024 replies that the cluster stores per session.
+ * Maximum number of writes in flight per session. To deduplicate retries, the cluster stores the replies to at most
+ * 1,024 writes per session, so this limit must be lower.
  */
 export const WINDOW_MAX = 1_000;
 
@@ -130,8 +129,8 @@ export const WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
 const HICCUP_MS = 750;
 
 /**
- * Returns the longest expected wait in the client's queue for a request with this timeout. If the expected wait is
- * longer, the request is refused. The result is the timeout minus one disk stall (`HICCUP_MS`), clamped to between a
+ * Returns how long a request with this timeout may wait in the client's queue. The client refuses a request whose
+ * expected wait is longer. The result leaves time for one disk stall on a node (`HICCUP_MS`), but is always between a
  * quarter and half of the timeout.
  */
 export function waitMsMax(timeoutMs: number): number {
@@ -143,9 +142,9 @@ export const LINK_BYTES_MAX: number = 8 * 1024 * 1024;
 export const OVERLOADED_RETRY_MS = 50;
 
 /**
- * The flow-control window of a watch: how many bytes a node may send before the program has read them. At a round-trip
- * time of 100 ms, it allows 10 MiB/s. A single revision may exceed the window. To save messages, the client reopens the
- * window in steps of at least `WATCH_CREDIT_STEP_BYTES`.
+ * The flow-control window of a watch: the maximum bytes of events that a node has sent and the program has not read
+ * yet. At a round-trip time of 100 ms, it allows 10 MiB/s. The events of a single revision may exceed the window. To
+ * save messages, the client grants the node more bytes only in steps of at least `WATCH_CREDIT_STEP_BYTES`.
  */
 export const WATCH_WINDOW_BYTES: number = 1024 * 1024;
 export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
@@ -155,8 +154,8 @@ export const WATCH_CREDIT_STEP_BYTES: number = WATCH_WINDOW_BYTES / 4;
  */
 export const WATCH_PROGRESS_MS = 5_000;
 /**
- * Lower bound of a watch's silence timeout. The timeout is normally three progress intervals. If the node sends neither
- * events nor progress for that long, the watch is reopened.
+ * The client reopens a watch if its node sends neither events nor progress reports for three reporting intervals. This
+ * constant is the minimum of that timeout.
  */
 export const WATCH_PATIENCE_MS_MIN = DEAD_MS;
 
@@ -164,9 +163,9 @@ export const WATCH_PATIENCE_MS_MIN = DEAD_MS;
 export const ENDPOINTS_MAX = 32;
 
 /**
- * Length of the grace period after a late timer. If a timer is late by more than this value, answers may be waiting
- * unread in the sockets. The engine then waits this long before it times out any request in flight. The value is small
- * because timers are often late in a busy program.
+ * If the engine's timer fires more than this many milliseconds late, answers may be waiting unread in the sockets. The
+ * engine then suspends the timeouts of requests in flight for the same duration, so that it can read the answers first.
+ * The value is small because timers are often late in a busy program.
  */
 export const LISTEN_MS = 20;
 /** If a timer fires this late, the engine assumes that this process was paused, and extends its timeouts. */

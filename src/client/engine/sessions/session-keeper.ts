@@ -45,8 +45,8 @@ export interface SessionOptions {
 type State =
   | { readonly kind: 'none' }
   /**
-   * The request to open a session is pending. `refusal` is set if the cluster refused the previous such request. In
-   * that case writes do not wait, and are sent without a session.
+   * The client has asked for a session and awaits the answer. Normally writes wait for it. If the cluster refused the
+   * previous request for a session, `refusal` holds that error, and writes are sent without a session meanwhile.
    */
   | { readonly kind: 'opening'; readonly request: number; readonly refusal: QuorateError | null }
   | { readonly kind: 'open'; readonly sequences: Sequences }
@@ -105,8 +105,8 @@ export class SessionKeeper {
   }
 
   /**
-   * The error with which the cluster refused to open a session. Null unless writes are currently sent without a session
-   * because of that refusal.
+   * The error with which the cluster refused to open a session. While it is set, writes are sent without a session.
+   * Null at all other times.
    */
   get refusal(): QuorateError | null {
     return 'refusal' in this.#state ? this.#state.refusal : null;

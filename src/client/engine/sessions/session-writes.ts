@@ -29,9 +29,9 @@ export function takeSlot(request: Request, keeper: SessionKeeper | null): void {
  * Decides what to do with the reply to a write:
  *
  * - `final`: pass the reply to the caller.
- * - `anew`: retry under a new sequence number. The write was not executed, and releasing its old number lets the
- *   cluster drop the stored replies of later writes.
- * - `later`: retry under the same sequence number after a delay, because an earlier attempt may still arrive.
+ * - `anew`: the write was not applied. Retry it with a new sequence number.
+ * - `later`: an earlier attempt may still be applied. Retry after a delay with the same sequence number, so that the
+ *   cluster can deduplicate the attempts.
  */
 export function wordOn(
   request: Request,
@@ -43,14 +43,14 @@ export function wordOn(
   if (reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED') {
     slot.crowded();
     if (request.outcomeUnknown) return 'later';
-    // This retry is not charged to the retry budget. It adds no load, because `slot.crowded()` has just lowered the
+    // Exempt this retry from the rate limit on retries. It adds no load, because `slot.crowded()` has just lowered the
     // session's limit of writes in flight.
     request.skipsBudget = true;
     return 'anew';
   }
   const { code } = reply.failure;
-  // SESSION_EXPIRED and SESSION_NOT_OWNED both mean that the session is unusable, and are handled below.
-  // SESSION_NOT_OWNED occurs after the access token has changed. Any other failure goes to the caller.
+  // Pass the failure to the caller unless it means that the session is unusable. A session is unusable if it has
+  // expired, or if the client's access token has changed (SESSION_NOT_OWNED).
   if (code !== 'SESSION_EXPIRED' && code !== 'SESSION_NOT_OWNED') return 'final';
   keeper?.lost(slot.session);
   return request.outcomeUnknown ? 'final' : 'anew';
@@ -63,9 +63,11 @@ export function renumber(request: Request): void {
 }
 
 /**
- * Records in the session that a request has completed, and returns the error to give to the caller. An error with
- * outcome `unknown` is extended. For a write in a session, it gets the `session/sequence` string that `db.resolve`
- * needs. For a write without a session, it gets the reason why the cluster refused a session.
+ * Records in the session that a request has completed, and returns the error for the caller (null on success). If a
+ * write's outcome is `unknown`, this function adds information to the error:
+ *
+ * - With a session: the write's id (`session/sequence`), with which `db.resolve` can look up the outcome.
+ * - Without a session: the reason why the cluster refused to open one, if it did.
  */
 export function settleSlot(
   request: Request,

@@ -47,8 +47,8 @@ export class Endpoint {
   }
 
   /**
-   * Handles a membership report that lists `nodeId` at this address. If this endpoint is not connected and has a
-   * different node id, its id is cleared. The next handshake then shows which node is at the address.
+   * Handles a membership report that lists `nodeId` at this address. If the client is not connected to the address and
+   * remembers a different node there, it forgets that node. The next handshake shows which node is really there.
    */
   saidToBe(nodeId: string): void {
     if (this.phase.kind !== 'open' && this.nodeId !== nodeId) this.nodeId = null;

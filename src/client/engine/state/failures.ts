@@ -19,7 +19,10 @@ const RANKS: Partial<Record<ErrorCode, number>> = {
   TIMEOUT: 0,
 };
 
-/** Returns how informative an error is. A code that is not in `RANKS` is a definite answer and ranks highest. */
+/**
+ * Returns how well an error explains a failure; higher is better. Error codes that are missing from `RANKS` state a
+ * specific cause, so they rank highest.
+ */
 function rankOf(error: QuorateError): number {
   return RANKS[error.code] ?? Infinity;
 }
@@ -30,8 +33,8 @@ export function betterError(older: QuorateError | null, newer: QuorateError): Qu
 }
 
 /**
- * Returns the error for a request that has failed for good. The outcome (`unknown` or `not-applied`) comes from
- * `final`, the last error. The code comes from the most informative error of all attempts.
+ * Returns the error for a request that will not be retried again. The error code comes from the most informative error
+ * of all attempts. The outcome (`unknown` or `not-applied`) comes from the last error, `final`.
  */
 export function lastWord(request: Request, final: QuorateError): QuorateError {
   const bestError = betterError(request.bestError, final);

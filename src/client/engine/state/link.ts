@@ -69,7 +69,7 @@ export class Link {
   /** True while a frame is partly received. The frame's messages cannot be read until it is complete. */
   isArriving = false;
   #bytes = 0;
-  /** The value of `view` (the node's report of who leads) when the node last answered a write. */
+  /** The node's report of term and leader (`view`) that was current when it last answered a write; null before that. */
   #wroteUnder: LeaderView | null = null;
   /** Upload speed in bytes per millisecond, measured on the last large upload; null before the first measurement. */
   #shownPace: number | null = null;
@@ -80,8 +80,8 @@ export class Link {
   #nonce = 0;
   #suspected = false;
   /**
-   * When the client noticed that this node is out of date, that is, another node reports a leader in a higher term.
-   * Null while this node is up to date. Infinity once `becomesOutdated` has returned true.
+   * When the client noticed that another node reports a leader in a higher term than this node's. Null while this node
+   * is up to date. `becomesOutdated` sets it to Infinity, so that it reports each such lag only once.
    */
   #outdatedSince: Millis | null = null;
 
@@ -105,8 +105,8 @@ export class Link {
   }
 
   /**
-   * Whether this node has shown that it can reach the leader, by answering a write since it last reported who leads.
-   * The report alone proves nothing, because nodes keep reporting a dead leader for a while.
+   * Whether this node is known to forward writes to the leader. That is true if it has answered a write since its
+   * latest report of who leads. Naming a leader is not enough, because a node keeps naming a dead leader for a while.
    */
   get handsOn(): boolean {
     return this.#wroteUnder === this.view;
@@ -171,8 +171,8 @@ export class Link {
   }
 
   /**
-   * Returns true once, when this node's term has been lower than `term` for `OUTDATED_MS`. `term` is the highest term
-   * for which any node reports a leader.
+   * Detects a node that has missed a change of leader. Returns true when the node's term has been lower than `term` for
+   * `OUTDATED_MS`, and false on later calls. `term` is the highest term for which any node reports a leader.
    */
   becomesOutdated(term: number, now: Millis): boolean {
     if (this.view.term >= term) this.#outdatedSince = null;
@@ -221,8 +221,8 @@ export class Link {
   }
 
   /**
-   * When to stop waiting for this node to learn of the newest leader. Infinity if the node is up to date, or while a
-   * frame is arriving, because that frame may report the new leader.
+   * When the client gives up on a node that has missed a change of leader, and resends its requests elsewhere. Infinity
+   * if the node is up to date. Also Infinity while a frame is arriving, because that frame may report the new leader.
    */
   get #outdatedAt(): Millis {
     return this.#outdatedSince === null || this.isArriving ? Infinity : this.#outdatedSince + OUTDATED_MS;
@@ -234,7 +234,7 @@ export class Link {
   }
 }
 
-/** Returns how many of the bytes in flight count towards upload time: those beyond `UPLOAD_BYTES_MIN`. */
+/** Returns the number of bytes for which upload time is estimated. The first `UPLOAD_BYTES_MIN` count as instant. */
 function uploadBytes(bytes: number): number {
   return Math.max(0, bytes - UPLOAD_BYTES_MIN);
 }

@@ -16,7 +16,7 @@ const PLACES_MIN = 64;
 export class OpenRequests {
   /** The table. Its length is a power of two, and at least twice the number of open requests. */
   #places: (Request | null)[] = emptied(PLACES_MIN);
-  /** When each request is next due: to be retried, to move to another node, or to time out. */
+  /** The next timer of each request. When it fires, the request is retried, is resent to another node, or times out. */
   #timetable = new Timetable(PLACES_MIN);
   #size = 0;
 
@@ -41,7 +41,7 @@ export class OpenRequests {
     if (2 * this.#size > this.#places.length) this.#grow();
   }
 
-  /** Schedules the request's next timer (retry, move or timeout) for `at`, or for its deadline if that is earlier. */
+  /** Sets the request's timer, which triggers a retry or a timeout, to `at` or the deadline, whichever is earlier. */
   wake(request: Request, at: Millis): void {
     this.#timetable.set(request.id & (this.#places.length - 1), Math.min(at, request.deadline));
   }
@@ -64,15 +64,15 @@ export class OpenRequests {
     return this.#timetable.next;
   }
 
-  /** Returns the requests whose timer (retry, move or timeout) is due at `now`, sorted by id. */
+  /** Returns the requests whose retry timer or deadline is due at `now`, sorted by id. */
   dueBy(now: Millis): Request[] {
     const due = this.#timetable.dueBy(now).flatMap((place) => this.#places[place] ?? []);
     return due.toSorted((a, b) => a.id - b.id);
   }
 
   /**
-   * Returns the request if it is in flight on this connection. Returns undefined if it was cancelled, moved or settled
-   * meanwhile.
+   * Returns the request with this id if it is in flight on the connection `link`. Returns undefined if the request has
+   * completed, was cancelled, or was resent to another node.
    */
   inFlight(link: Link, id: number): Request | undefined {
     const request = this.get(id);

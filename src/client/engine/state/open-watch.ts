@@ -125,8 +125,8 @@ export class OpenWatch {
   }
 
   /**
-   * Handles an events message, whose decoded events are `told`. Returns all events of the revision once it is complete,
-   * and a null value while more messages are expected. Fails if the revision is out of order.
+   * Handles a message with watch events; `told` holds the decoded events. A revision may span several messages. Returns
+   * all events of the revision after its last message, and a null value before. Fails if the revision is out of order.
    */
   events(message: Events, told: readonly WatchEvent[]): Result<WatchNews | null> {
     const { revision, more, events: encoded } = message;
@@ -158,11 +158,12 @@ export class OpenWatch {
   }
 
   /**
-   * Returns how many bytes of flow-control credit to grant the node now, and records them as granted. Returns null if
-   * the amount is below `WATCH_CREDIT_STEP_BYTES`.
+   * Returns how many more bytes the node may send for this watch (flow-control credit), and records them as granted.
+   * Returns null if the amount is below `WATCH_CREDIT_STEP_BYTES`.
    *
-   * While the program has nothing to read, a partly received revision does not count against the flow-control window.
-   * Otherwise a revision larger than the window could never be received completely.
+   * The program can read a revision only once it is complete. So if the program has read everything else, the buffered
+   * part of a revision is not counted as unread. Otherwise a revision larger than the flow-control window would never
+   * arrive completely.
    */
   creditDue(): number | null {
     const { attachment } = this;

@@ -5,7 +5,7 @@
  *            ▼                           │
  *   submitted ──► queued ──► in flight ──┤
  *                   ▲            │       └─► settled: answered, refused finally, timed out, aborted or closed
- *                   └────────────┘ a read whose node no longer answers
+ *                   └────────────┘ its node no longer answers, and it is safe to repeat
  *
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
  * answer (`outcomeUnknown`).
@@ -61,8 +61,8 @@ export interface Request {
   /** The connection on which the last attempt failed. The next attempt uses it only if all others are full. */
   avoid: Link | null;
   /**
-   * True if the next attempt takes no token from the retry budget. Either the token was already taken, or the attempt
-   * adds no load, such as a retry after a change of leader.
+   * True if the next attempt bypasses the retry budget, the token bucket that limits retries. It is set if the request
+   * already has its token, or if the retry is not caused by overload, as after a change of leader.
    */
   skipsBudget: boolean;
   /** True if an earlier attempt of this write got no definite answer, and so may have been applied. */
@@ -73,12 +73,15 @@ export interface Request {
   bestError: QuorateError | null;
   /** The key that the request writes; null if it does not write a single key. Undefined until `keyOf` computes it. */
   key: string | null | undefined;
-  /** The position of this request's latest attempt in the client's overall send order; 0 if it was never sent. */
+  /**
+   * The serial number of this request's latest attempt. The client numbers all attempts of all requests in the order in
+   * which it sends them. 0 if the request was never sent.
+   */
   sentAs: number;
   /**
-   * A threshold for `sentAs`, set when this write is refused or its outcome becomes unknown. Another write whose
-   * `sentAs` is above the threshold could take effect before this write's retry does, and the retry could then undo it
-   * (overtaking.ts). Null if no retry is expected, or if this request does not write exactly one known key.
+   * Identifies the writes that can make a retry of this write unsafe: those whose send number (`sentAs`) is above this
+   * value. If one of them changes the same key first, the retry would undo that change (overtaking.ts). It is set when
+   * this write is refused or its outcome becomes unknown, and only for a write to one known key. Otherwise it is null.
    */
   behindSend: number | null;
   /** True if a later write to the same key may have been applied, so this write must not be retried (overtaking.ts). */
@@ -184,7 +187,7 @@ export function answers(request: Request, message: Answered): boolean {
   const { work } = request;
   if (work.kind !== 'read') return work.kind !== 'greeting' && message.type === 'written';
   if (message.type !== 'answer') return false;
-  // A failure is a valid answer only to some queries, such as those that can hit a compacted revision or a size limit.
+  // Only the query types in `MAY_FAIL` can be answered with a failure, such as a compacted revision or a size limit.
   if (message.result.type === 'failure') return MAY_FAIL.has(work.query.type);
   if (message.result.type !== work.query.type) return false;
   if (message.result.type !== 'get' || work.query.type !== 'get') return true;

@@ -23,8 +23,8 @@ export class Sequences {
    */
   #window = WINDOW_MAX;
   /**
-   * The highest sequence number that had been assigned when `#window` (the limit of writes in flight) was last halved.
-   * Refusals of writes up to this number belong to the same burst, and do not halve the limit again.
+   * The highest sequence number in use when the limit of writes in flight (`#window`) was last halved. Writes up to
+   * this number were sent under the old limit, so their refusals do not halve it again.
    */
   #crowdedThrough = 0;
 
@@ -33,8 +33,9 @@ export class Sequences {
   }
 
   /**
-   * Whether another write can get a sequence number. Writes that failed with outcome `unknown` do not use up the
-   * numbers: when no number is free, `take` stops tracking the oldest of those writes.
+   * Whether another write can get a sequence number. If all numbers in the session's window are in use, that is still
+   * possible when the oldest number belongs to a write that failed with outcome `unknown`. `take` then releases that
+   * number.
    */
   get hasRoom(): boolean {
     return this.#inFlight < this.#window && (!this.#isFull || this.#unknown.has(this.#through + 1));
@@ -83,7 +84,7 @@ export class Sequences {
     this.#window = Math.min(WINDOW_MAX, this.#window + 1);
   }
 
-  /** Releases a sequence number under which no write was executed or will be. */
+  /** Releases the sequence number of a write that the cluster has refused. Its retry gets a new number. */
   unused(sequence: number): void {
     this.#settle(sequence);
   }
@@ -94,8 +95,9 @@ export class Sequences {
   }
 
   /**
-   * Returns the acknowledgement to send with the write `sequence`, encoded as a distance. A result of n tells the
-   * cluster that it may drop the stored replies up to `sequence - n`. Returns null if no reply can be dropped yet.
+   * The cluster stores the reply to each write until the client acknowledges it. Returns the acknowledgement to send
+   * with the write numbered `sequence`: n acknowledges all replies up to `sequence - n`. Null if there is none to
+   * acknowledge.
    */
   back(sequence: number): number | null {
     return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);
@@ -125,8 +127,8 @@ export class Slot {
   }
 
   /**
-   * Returns the acknowledgement to send with this write, encoded as a distance. A result of n tells the cluster that it
-   * may drop the stored replies up to `sequence - n`. Returns null if no reply can be dropped yet.
+   * The cluster stores the reply to each write until the client acknowledges it. Returns the acknowledgement to send
+   * with this write: n acknowledges all replies up to `this.sequence - n`. Null if there is none to acknowledge.
    */
   back(): number | null {
     return this.#sequences.back(this.sequence);
