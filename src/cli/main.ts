@@ -41,7 +41,7 @@ process.stderr.on('error', () => {});
 
 outliveTerminal();
 const code = await run(process.argv.slice(2), process);
-// A command that stopped because its output is no longer read exits with 0, not as interrupted.
+// If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit with 0.
 process.exitCode = code === EXIT.interrupted && nobodyReads.aborted ? EXIT.ok : code;
 await delivered(process.stdout, RESULT_MS);
 await delivered(process.stderr, LAST_WORDS_MS);

@@ -103,7 +103,10 @@ async function interruptible(task: (interrupt: AbortSignal) => Promise<void>): P
   }
 }
 
-/** Returns an ABORTED error that keeps the outcome of `cause`, and the operation id that `quorate resolve` needs. */
+/**
+ * Returns an ABORTED error for an interrupted command. It copies the outcome and the operation id from `cause`, so that
+ * the user can run `quorate resolve` to learn whether an interrupted write took effect.
+ */
 function interrupted(cause: unknown): QuorateError {
   if (!QuorateError.is(cause))
     return new QuorateError('ABORTED', 'interrupted', { outcome: 'unknown', cause });
@@ -127,7 +130,7 @@ function helpFor(program: Command, argv: readonly string[]): string {
     path.push(word);
     ({ commands } = command);
   }
-  // Detect options that precede the command, as in `quorate --endpoints … get k`. Other tools accept that order.
+  // Detect options before the command, as in `quorate --endpoints … get k`. Users expect that order from other tools.
   const late = path.length === 1 ? argv.find((word) => named(commands, word) !== undefined) : undefined;
   if (late !== undefined) return `options come after the command: quorate ${late} …`;
   return `${path.join(' ')} --help lists the ${commands.length === 0 ? 'options' : 'commands'}`;

@@ -32,7 +32,7 @@ export async function answerCan(
   if (caller === null) {
     throw new QuorateError('INVALID_ARGUMENT', `"${named}" is not a caller, such as cert:app or token:ci`);
   }
-  // Parse the client and the requested permission with the parser for access rules, since the syntax is the same.
+  // Write the client and the requested permission as one access rule, so that the parser for rules can read them.
   const asked = AccessRules.parse([caller, ...right.map(quoted)].join(' '), 'the question');
   const denial = rules.rightsOf(caller)?.refusalOf(asked.rules.flatMap(({ grants }) => grants)) ?? null;
   const lines = rules.rulesFor(caller).map(({ line }) => line);

@@ -24,7 +24,7 @@ export interface Subject {
   readonly endsAt: number;
 }
 
-/** A new certificate's validity is backdated by this much, because the clocks of other machines may be behind. */
+/** A new certificate becomes valid this long before it is created, so that machines with a slow clock accept it. */
 const EARLIER_MS = 60 * 60 * 1_000;
 
 /** The SHA-256 signature algorithm for each type of signing key (RFC 5758, RFC 4055). */
@@ -83,7 +83,7 @@ function bytesOf(value: object): Buffer {
   return Buffer.from(AsnConvert.serialize(value));
 }
 
-/** A positive random number, so that no two certificates have the same one. */
+/** Returns a random serial number for a certificate. It is positive, as RFC 5280 requires. */
 function serialNumber(): ArrayBuffer {
   const bytes = new Uint8Array(randomBytes(16));
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;

@@ -1,6 +1,4 @@
-/**
- * `certs`: creates a folder for each node and client with everything it needs for TLS, next to the CA that signed it.
- */
+/** `certs`: creates a folder for each node and client, with its certificate, its key and the CA certificate. */
 import { X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -15,7 +13,7 @@ import { notMade, textIn, write } from './files.ts';
 import { recordIssued } from './revoke.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
-/** Added to every node's certificate, so that health checks and commands on the node's own machine can connect. */
+/** Host names that every node's certificate includes, so that programs on the node's own machine can connect. */
 const OWN_MACHINE = ['localhost', '127.0.0.1', '::1'];
 
 type Owner = Omit<Subject, 'endsAt'>;

@@ -60,7 +60,7 @@ function statusesOf(nodes: readonly NodeReport[]): readonly KnownStatus[] {
   return nodes.flatMap(({ status }) => (status === null ? [] : [status]));
 }
 
-/** Names the nodes that do not report `leader` as their leader and so cannot serve clients; null if all agree. */
+/** Returns a message that lists the nodes that have no leader, or one other than `leader`; null if all agree. */
 function disagreement(statuses: readonly KnownStatus[], leader: string): string | null {
   const others = statuses.filter((status) => status.leader !== leader);
   if (others.length === 0) return null;
@@ -71,8 +71,9 @@ function disagreement(statuses: readonly KnownStatus[], leader: string): string 
 }
 
 /**
- * Names the voters that answer, but to which the leader has no connection; null if there are none. A node that replaces
- * a lost data directory is in this state: it follows the leader as a learner, and the voter of its name is still gone.
+ * Returns a message that lists the voters to which the leader is not connected; null if there are none. A node can
+ * answer status requests and still be listed, for example after it has lost its data directory. It then rejoins as a
+ * learner under the same name, while the membership still contains its old identity as a voter.
  */
 function unlinkedVoters(report: ClusterReport): string | null {
   const ids = membersIn(report).flatMap(({ id, role, linked }) => (role === 'voter' && !linked ? [id] : []));
@@ -80,7 +81,10 @@ function unlinkedVoters(report: ClusterReport): string | null {
   return `running, but not connected to the leader as a voter yet: ${ids.join(', ')}`;
 }
 
-/** Names the nodes with damaged files; null if none. The cluster repairs the files, but the disk may be failing. */
+/**
+ * Returns a message that lists the nodes with damaged files; null if there are none. The cluster repairs such files,
+ * but they are still reported because the disk may be failing.
+ */
 function damageOf(statuses: readonly KnownStatus[]): string | null {
   const found = statuses.filter(({ integrity }) => integrity.damaged.length > 0);
   if (found.length === 0) return null;

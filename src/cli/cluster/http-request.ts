@@ -54,7 +54,7 @@ export async function refusalOf(
   for await (const chunk of response) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
   const text = Buffer.concat(chunks).toString('utf8');
   const told = parsed(text);
-  // Set the outcome to `not-applied`. Otherwise the error would wrongly warn that a write may have taken effect.
+  // Mark the refused request as `not-applied`. Otherwise the user would be warned that a write may have taken effect.
   if (told !== null) return new QuorateError(told.code, told.message, { outcome: 'not-applied' });
   const message = `the node returned HTTP ${response.statusCode}: ${text.trim()}`;
   return new QuorateError('UNAVAILABLE', message, { details });

@@ -65,7 +65,7 @@ export interface ClusterReport {
   readonly term: number;
 }
 
-/** The result of asking one address. */
+/** The result of a status request to one address. */
 interface Answer extends Omit<NodeReport, 'id'> {
   /** Set if the request failed for a permanent TLS reason, such as an untrusted certificate. */
   readonly refusal?: QuorateError | null;
@@ -203,8 +203,8 @@ function distinct(answers: readonly Answer[]): readonly NodeReport[] {
 }
 
 /**
- * Returns a report for each member that did not answer. Its client address is often unknown, because only nodes that
- * are connected to the member know it.
+ * Returns a report for each member that did not answer. A report may lack the member's client address, because only the
+ * nodes that are connected to a member know that address.
  */
 function missing(
   up: readonly NodeReport[],

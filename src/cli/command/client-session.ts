@@ -88,7 +88,7 @@ export async function withClient(
 ): Promise<void> {
   const { reach, timeoutMs, out } = readClientFlags(command, io);
   const { connect } = await import('../../client/index.ts');
-  // With `lazy`, the first call connects, so a single timeout covers connecting and that call.
+  // `lazy` delays connecting until the first request, so that one timeout covers both.
   const db = await connect(reach.endpoints, { ...credentials(reach), timeoutMs, lazy: true });
   const stdin = async (): Promise<Uint8Array> => {
     // Read an arbitrary key first, so that an unreachable cluster is reported before the user types a value.
@@ -121,7 +121,7 @@ async function valueFrom({ stdin, stderr }: Io, signal: AbortSignal): Promise<Ui
   const say = (line: string): void => void stderr.write(`${line}\n`);
   const hasTerminal = stdin.isTTY === true;
   if (hasTerminal) say('reading the value from the terminal; end with Ctrl-D');
-  // A parent process may leave the pipe open, and this command would seem to hang. Say what it is waiting for.
+  // If the parent process never closes standard input, this command seems to hang. Tell the user what it waits for.
   const notice = setTimeout(() => {
     if (!hasTerminal) say('still waiting for the end of standard input');
   }, SILENT_MS);

@@ -26,8 +26,8 @@ export function flag(
 }
 
 /**
- * Makes `option` ignore its environment variable whenever the predicate `typed` returns true. The predicate receives
- * the flags that were given on the command line.
+ * Makes `option` ignore its environment variable if `typed` returns true for the flags on the command line. This keeps
+ * a variable from conflicting with a flag that the user typed.
  */
 export function unless(option: Option, typed: (flags: Readonly<Record<string, unknown>>) => boolean): Option {
   overruled.set(option, typed);
@@ -89,7 +89,10 @@ export function oneOf<T extends string>(...words: readonly T[]): (text: string) 
   };
 }
 
-/** Refuses an empty path. It usually comes from an unset variable in a script, and would mean the working directory. */
+/**
+ * Parses a path argument. Rejects an empty path, which usually comes from an unset shell variable and would select the
+ * working directory.
+ */
 export function filePath(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('it must be a path, not empty.');

@@ -1,4 +1,4 @@
-/** Configures Commander, which parses arguments and reports mistakes. Printing and exit codes are handled here. */
+/** Configures Commander, the library that parses arguments. Quorate prints errors and sets the exit code itself. */
 import type { Command, CommanderError } from 'commander';
 import type { Kind } from '../../server/config/kinds.ts';
 import { QuorateError } from '../../server/cli-exports.ts';

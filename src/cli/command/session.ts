@@ -8,11 +8,11 @@ export interface KeySession {
   readonly db: Db;
   readonly out: Output;
   readonly stdin: () => Promise<Uint8Array>;
-  /** Prints a message that is not a result. */
+  /** Prints a progress or status message on standard error. */
   readonly say: (line: string) => void;
   /** Aborts when the user interrupts the command. It is null in the `demo` shell, where Ctrl-C stops the whole demo. */
   readonly interrupt: AbortSignal | null;
-  /** Sets an exit code other than 0 without an error message. */
+  /** Sets the command's exit code, without printing an error message. */
   readonly ends: (code: ExitCode) => void;
 }
 

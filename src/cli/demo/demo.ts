@@ -82,7 +82,7 @@ async function runShell(shell: Shell, { cluster, folder, io, stopping, format }:
       shell.close();
       return EXIT.ok;
     }
-    // Standard input was empty, as when the demo is started in the background, so keep the cluster running.
+    // If standard input was empty, the demo was probably started in the background. Keep the cluster running.
     if (end.commands === 0 && io.stdin.isTTY !== true) {
       io.stderr.write('no commands on standard input: running until SIGTERM\n');
       return await runUntilAsked(cluster, folder, io, stopping);

@@ -13,8 +13,8 @@ import type { NodePlan } from './ports.ts';
 /** The path of this program. */
 const [, MAIN = ''] = process.argv;
 /**
- * The nodes of a demo share one machine, so each gets one background thread of V8 instead of four. On two cores, the
- * twelve compiler threads of three new nodes would leave their event loops too little processor time.
+ * Limits each node of a demo to one V8 background thread instead of four. The nodes share one machine, so after startup
+ * their compiler threads would otherwise take too much CPU time from their event loops.
  */
 const ONE_V8_THREAD = '--v8-pool-size=1';
 const readySchema = v.pipe(v.string(), v.parseJson(), v.looseObject({ event: v.literal('ready') }));
@@ -100,7 +100,7 @@ export class NodeProcess {
       readyLine(child.stdout),
       end.then((death) => Promise.reject(lastError(this.id, this.logFile, logBefore, death))),
     ]);
-    // Avoid an unhandled rejection: `start` passes this error on, and a later exit is reported through `died`.
+    // Avoid an unhandled rejection. No error is lost, because `start` also awaits `ready`.
     ready.catch(() => {});
     return { child, ready, end, wanted: false };
   }

@@ -25,7 +25,7 @@ export interface ShellContext {
   readonly db: Db;
   readonly io: Io;
   readonly format: OutputFormat | undefined;
-  /** Prints a message that is not a result. */
+  /** Prints a progress or status message on standard error. */
   readonly say: (line: string) => void;
   readonly leave: () => void;
 }
@@ -35,7 +35,10 @@ export const SHELL_COMMANDS: readonly string[] =
     ' ',
   );
 
-/** How long `restart` waits for a node to serve: `mostMs` normally, `withoutMajorityMs` if no majority is running. */
+/**
+ * How long `restart` waits for a node to serve clients. It gives up after `mostMs`. It also checks every
+ * `withoutMajorityMs` whether a majority of the nodes is running, and stops waiting if not.
+ */
 const RESTART_WAIT = { withoutMajorityMs: 5_000, mostMs: 60_000 };
 
 export function shellProgram(context: ShellContext): Command {
@@ -57,7 +60,7 @@ export function shellProgram(context: ShellContext): Command {
   addKill(program, context);
   addRestart(program, context);
   program.command('exit').alias('quit').summary('stop the cluster and leave').action(context.leave);
-  // Disable the shell's own `--help` last, because commands that are added afterwards would inherit the setting.
+  // Disable the top-level `--help` only after all commands are added. Otherwise they would lose their `--help` too.
   return program.helpOption(false);
 }
 

@@ -69,7 +69,8 @@ export class Shell {
       prompt: paint(hasColor(this.#io.stderr, this.#io.env), 'cyan', 'quorate> '),
       completer: (line: string) => complete(line, cluster),
     });
-    // In raw mode Ctrl-C is not a signal. It clears the line, and ends the demo if the line is empty.
+    // Readline reports Ctrl-C as this event. Ctrl-C stops the demo if the input line is empty or a command is running.
+    // Otherwise it clears the input line.
     lines.on('SIGINT', () => {
       if (lines.line === '' || this.#busy) return interrupt();
       lines.write(null, { ctrl: true, name: 'e' });
@@ -95,7 +96,7 @@ export class Shell {
   }
 
   #fail(thrown: unknown): void {
-    // Do not report errors once the shell is closed: they only result from the demo closing its connection.
+    // Ignore errors after the shell has closed. Closing the demo's connection makes a running command fail.
     if (this.#left) return;
     const error =
       thrown instanceof CommanderError
@@ -124,7 +125,8 @@ export class Shell {
 }
 
 /**
- * Gives UNAVAILABLE and NO_QUORUM errors a hint about `restart`: in a demo they mean that the user has stopped nodes.
+ * Adds a hint about the `restart` command to UNAVAILABLE and NO_QUORUM errors. In a demo, these errors usually mean
+ * that the user has stopped nodes.
  */
 function advisedInDemo(error: QuorateError): QuorateError {
   if (error.code !== 'UNAVAILABLE' && error.code !== 'NO_QUORUM') return error;

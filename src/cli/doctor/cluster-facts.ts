@@ -67,7 +67,7 @@ export type Facts = Pick<
 > &
   v.InferOutput<typeof factsSchema>;
 
-/** A voter that answers. */
+/** A voter that answered the status request. */
 export interface Present {
   readonly id: string;
   readonly client: string;
@@ -76,7 +76,7 @@ export interface Present {
   readonly clock: { readonly aheadMs: number; readonly withinMs: number } | null;
 }
 
-/** A voter that does not answer. */
+/** A voter that did not answer the status request. */
 export interface Absent {
   readonly id: string;
   readonly client: string;
@@ -85,7 +85,7 @@ export interface Absent {
   readonly isLinked: boolean;
 }
 
-/** The cluster as the checks see it. `present`, `absent` and `size` cover only voters, which decide availability. */
+/** The input of the checks of `quorate doctor`. `present`, `absent` and `size` include only voters. */
 export interface ClusterFacts {
   readonly present: readonly Present[];
   readonly absent: readonly Absent[];

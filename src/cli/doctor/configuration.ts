@@ -77,7 +77,9 @@ export function exposure({ present }: ClusterFacts): readonly Finding[] {
   return [{ cause: 'open-to-all', nodes: open.map(({ id }) => id), what, command: 'quorate start --help' }];
 }
 
-/** Reports an overdue backup. For a node with no backup on record, its uptime counts as the age of the backup. */
+/**
+ * Reports an overdue backup. If a node has recorded no backup, its uptime is used as the time since the last backup.
+ */
 export function backups({ present, absent }: ClusterFacts): readonly Finding[] {
   const ages = present.map(({ facts }) => facts.backupMsAgo ?? facts.uptimeMs);
   const ageMs = Math.min(...ages);

@@ -46,8 +46,8 @@ export interface Diagnosis {
 }
 
 /**
- * Maximum number of times that one `doctor` run polls the cluster, at one poll per second. This gives a node that has
- * just started enough time to settle (the `settledMs` threshold).
+ * Maximum number of times that one `doctor` run polls the cluster, once per second. The polls span more than the
+ * `settledMs` threshold, which is the time that a newly started node is given to connect to its peers.
  */
 const LOOKS_MAX = 12;
 

@@ -31,8 +31,8 @@ function slowLoop(node: Present): readonly Finding[] {
 }
 
 /**
- * On a busy machine, the measured time of a disk sync includes this many scheduling delays: one each for the syncing
- * thread, the kernel's thread, and the node's event loop.
+ * The number of scheduling delays that are included in the measured time of a disk sync. Three threads must each wait
+ * for a CPU: the thread that calls sync, the kernel's I/O thread, and the node's event loop.
  */
 const LATE_FOR_A_SYNC = 3;
 

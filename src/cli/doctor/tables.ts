@@ -1,6 +1,6 @@
 /**
- * The checks of `quorate doctor` for sessions, leases and fenced prefixes. The cluster allows a limited number of each
- * for all clients together, so one client that holds too many leaves few for the others.
+ * The checks of `quorate doctor` for sessions, leases and fenced prefixes (key prefixes that only a lock's holder may
+ * write). Each has a limit that all clients share, so one client can leave too few for the others.
  */
 import { cellOf, shellWord } from '../terminal/bytes-text.ts';
 import type { Finding } from './causes.ts';

@@ -17,8 +17,8 @@ export interface ClientImpact {
   /** The longest time without a successful answer. */
   readonly gapMs: number;
   /**
-   * The time from the fault until a call succeeded again; null if none did. Calls that began before the fault do not
-   * count.
+   * The time from the fault until the first successful answer to a call that began after the fault; null if there was
+   * no such answer.
    */
   readonly firstMs: number | null;
   /** The longest duration of a successful call. */

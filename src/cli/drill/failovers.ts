@@ -60,7 +60,7 @@ export function reliability(records: readonly FailoverRecord[], now: number): Re
   const count = records.length;
   if (first === undefined) return { count, periodMs: null, mtbfMs: null, mttrMs: null, availability: null };
   const downMs = records.reduce((sum, { servedMs }) => sum + servedMs, 0);
-  // The period is at least the downtime, even if this machine's clock is behind the clocks of the nodes.
+  // This machine's clock may be behind the nodes' clocks. Use at least `downMs`, so that the uptime is never negative.
   const periodMs = Math.max(downMs, now - Date.parse(first.at));
   return {
     count,

@@ -35,7 +35,7 @@ const refusalSchema = v.object({
   details: v.object({ hint: v.optional(v.string()), retryAfterMs: v.optional(v.number()) }),
 });
 
-/** Rejects with DRILL_REFUSED and the reason if the leader would refuse now. */
+/** Asks the leader whether a drill could begin now, without starting one. Rejects with DRILL_REFUSED if not. */
 export async function mayBegin(reach: Reach, client: string, order: Order): Promise<void> {
   await answerTo(reach, client, order, true);
 }

@@ -4,17 +4,16 @@ import { QuorateError } from '../../server/cli-exports.ts';
 import type { Call } from './client-impact.ts';
 
 /**
- * The probe starts one write and one read at this interval, which is also the resolution of the measurement. The load
- * is negligible for a cluster.
+ * The drill's test client starts one write and one read at this interval, so its measurements have this resolution. The
+ * resulting load on the cluster is negligible.
  */
 const EVERY_MS = 25;
 /**
- * Maximum number of calls that the probe has in flight. A client session allows no more concurrent writes than this.
+ * Maximum number of calls that the drill's test client has in flight. It equals the SDK's limit of concurrent writes.
  */
 const OPEN_MAX = 1_000;
 /**
- * Time to live of the lease on the probe's keys, so that they are deleted if this process dies. It must outlast a
- * failover.
+ * Time to live of the lease that deletes the drill's test keys if this process dies. It must be longer than a failover.
  */
 const TTL_MS = 10_000;
 const PREFIX = '~drill-probe/';
@@ -89,7 +88,7 @@ export class Probe {
     this.#open.add(call);
   }
 
-  /** Starts no more calls, and waits for those that are open. */
+  /** Stops sending requests, and waits for those in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     await Promise.all(this.#open);

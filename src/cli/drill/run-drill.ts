@@ -3,7 +3,7 @@
  *
  *   check the cluster ─► start clients, wait 1 s ─► fail the leader ─► wait for recovery ─► compare ─► store the result
  *
- * The fault ends by itself, and the keys of the clients belong to a lease. So this process may be killed at any moment.
+ * It is safe to kill this process at any time: the node ends the fault itself, and the test keys expire with a lease.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
@@ -25,10 +25,10 @@ import type { ElectionWatch } from './election-watch.ts';
 import type { KeySession } from '../command/session.ts';
 
 const STATUS_TIMEOUT_MS = 2_000;
-/** How long the probe runs before the fault, to measure normal response times for comparison. */
+/** How long the test client runs before the fault, to measure normal response times for comparison. */
 const BEFORE_MS = 1_000;
 const AFTER_MS = 500;
-/** Longest wait after the fault for the cluster to become healthy. After that, the drill reports that it has not. */
+/** How long the drill waits after the fault for the cluster to become healthy, before it reports a failed recovery. */
 const WHOLE_AGAIN_MS = 15_000;
 const LOOK_AGAIN_MS = 100;
 

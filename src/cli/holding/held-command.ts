@@ -48,8 +48,8 @@ export class HeldCommand implements Disposable {
   #isStopRequested = false;
   #killing: NodeJS.Timeout | undefined;
   /**
-   * Kills all processes of the command. Also called when this process exits, so that none of them runs without the
-   * lock.
+   * Kills the command and its child processes. This also runs when this process exits, so that they cannot keep running
+   * after the lock is released.
    */
   readonly #killNow = (): void => this.#group.signal(this.#child, 'SIGKILL');
 
@@ -60,7 +60,7 @@ export class HeldCommand implements Disposable {
     this.#exited = new Promise((resolve) => {
       child.once('exit', () => resolve());
     });
-    // Ignore a failure to signal the command, as when it runs under sudo. This process then keeps waiting for it.
+    // Sending a signal fails if the command runs as another user (sudo). Ignore that, and keep waiting for its exit.
     child.on('error', () => {});
     process.on('exit', this.#killNow);
   }

@@ -42,7 +42,7 @@ export async function runHolding(command: Command, io: Io, wanted: Wanted): Prom
   using notice = new WaitingNotice(io.stderr, `${wanted.kind} ${wanted.name}`, reach);
   let db: Db | null = null;
   try {
-    // With `lazy`, the first call connects, so a single timeout covers connecting and waiting for the lock.
+    // `lazy` delays connecting until the first request, so that one timeout covers connecting and waiting for the lock.
     db = await connect(reach.endpoints, { ...credentials(reach), lazy: true });
     await using held = await hold(db, wanted, flags, signals.interrupt);
     notice[Symbol.dispose]();
@@ -84,8 +84,8 @@ async function hold(
       const tickets = `quorate scan '${lineText(kind, name)}' lists the candidates; the first is the leader`;
       throw withHint(error, kind === 'lock' ? `quorate lock-status '${name}' shows the holder` : tickets);
     }
-    // The write that adds this client's key to the lock's wait queue may still be committed. Reporting `not-applied` is
-    // safe anyway: the key's lease is no longer renewed, so the key will expire.
+    // The write that adds this client's key to the lock's wait queue may still be committed. It is safe to report
+    // `not-applied` anyway: this client has stopped renewing the key's lease, so the cluster will delete the key.
     const message = `cannot wait for ${kind} ${name}: the cluster did not answer in time`;
     throw new QuorateError(error.code, message, { outcome: 'not-applied', cause: error });
   }

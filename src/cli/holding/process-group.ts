@@ -21,7 +21,7 @@ export interface ProcessGroup {
   isAlive(command: ChildProcess): boolean;
   /** Returns the argument for `kill`: the process group if there is one, otherwise only the command's own process. */
   target(pid: number): number;
-  /** Identifies the command's other processes if there is no process group. */
+  /** If the command has no process group of its own: the environment variable that identifies its child processes. */
   readonly mark: Mark | null;
 }
 

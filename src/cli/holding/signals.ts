@@ -5,8 +5,8 @@
 import type { HeldCommand } from './held-command.ts';
 
 /**
- * Signals that a terminal sends directly to the child command too. On a terminal they are not relayed, because the
- * command would get them twice.
+ * Signals that a terminal sends both to this process and to the child command. If there is a terminal, this process
+ * does not relay them, because the child would get them twice.
  */
 const FROM_KEYBOARD: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT']);
 const ENDING: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT']);
@@ -16,8 +16,8 @@ const ENDING: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGTERM', 'SIGHU
  */
 const OF_THE_COMMAND = ['SIGUSR1', 'SIGUSR2'] as const;
 /**
- * Job control signals. They are relayed if the child command runs in its own Unix session. Otherwise Ctrl-Z would
- * suspend only this process, and the command would keep running while its lock expires.
+ * Job control signals. A child command in its own Unix session does not receive them, so this process suspends and
+ * resumes the child itself. Without that, the child would keep running after Ctrl-Z while its lock expires.
  */
 const PAUSING = ['SIGTSTP', 'SIGCONT'] as const;
 

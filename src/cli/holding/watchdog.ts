@@ -11,10 +11,14 @@ export interface Mark {
 }
 
 /**
- * Reads a target for `kill` from standard input, a pipe from this process, and blocks until the pipe is closed. Then
- * kills the target, and the processes with the `Mark` in `$1` and `$2`, if one is given. A marked process can start
- * another during the search, so the script searches again, at most ten times. In /proc/PID/stat, the session is the
- * fourth field after the name.
+ * The watchdog's shell script. Its standard input is a pipe from this process. The script:
+ * 1. reads the id of the process or process group to kill;
+ * 2. waits until the pipe closes, which means that this process has died;
+ * 3. kills that process or group;
+ * 4. if it has arguments, kills all processes in Unix session `$1` whose environment contains `$2` (`NAME=value`).
+ *
+ * Step 4 runs up to ten times, because a process may start another during the search. The session id is the fourth
+ * field after the process name in /proc/PID/stat.
  */
 const SCRIPT = `
 read -r target
@@ -34,7 +38,7 @@ done`;
 export class Watchdog implements Disposable {
   readonly #shell: ChildProcess;
 
-  /** Starts the watchdog. Call it before the command starts, and `watch` right after that. */
+  /** Starts the watchdog process. Create it before spawning the command, and call `watch` right after spawning. */
   constructor(mark: Mark | null) {
     const args = mark === null ? [] : [String(mark.session), mark.variable];
     this.#shell = spawn('sh', ['-c', SCRIPT, 'watchdog', ...args], {

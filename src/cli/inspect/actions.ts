@@ -71,7 +71,7 @@ function sentenceOf(verdict: Exclude<Verdict, { verdict: 'refused' }>): string {
     : `a node can start with it: ${verdict.how.join('; ')}`;
 }
 
-/** Fails with CORRUPT if anything is damaged. The hint says how to find out whether a node would still start. */
+/** Throws CORRUPT unless `damage` is empty. The default hint says how to check whether a node can still start. */
 function complain(
   path: string,
   damage: readonly string[],

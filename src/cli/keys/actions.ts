@@ -94,7 +94,7 @@ export async function scan(db: Db, out: Output, prefix: string, flags: ScanFlags
   await out.many(keysOnly ? KEY_COLUMNS : RECORD_COLUMNS, shownRecords(found, keysOnly));
 }
 
-/** Counts all keys at one revision, except those that nodes write themselves (drills, failovers, backups). */
+/** Counts the keys at one revision. Leaves out the records of drills, failovers and backups, which the nodes write. */
 async function countOwnKeys(db: Db, flags: ScanFlags): Promise<number> {
   const options = readOptions(flags);
   const { revision } = await db.read(FAILOVERS_PREFIX, options);

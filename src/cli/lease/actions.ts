@@ -44,15 +44,15 @@ export async function renew(db: Db, out: Output, id: bigint): Promise<number> {
 
 /**
  * Renews the lease until the user interrupts or the cluster reports that the lease is gone. Unlike the SDK's `Lease`,
- * it keeps retrying after the time to live has passed, because the lease may survive a long failover.
+ * this function keeps retrying after the time to live has passed. The lease may still exist then, because leases do not
+ * expire while the cluster is unavailable.
  */
 export async function keepAlive({ db, out, interrupt, say }: KeySession, id: bigint): Promise<void> {
   if (interrupt === null) throw endless();
   try {
     for (;;) {
       const ttlMs = await renew(db, out, id).catch((error: unknown) => {
-        // Retry only if a node has answered before. Otherwise the address is probably wrong, and the command should
-        // fail.
+        // `clusterId` is null until a node has answered. In that case the address is probably wrong, so do not retry.
         const passes = QuorateError.is(error) && error.retryable && db.status().clusterId !== null;
         if (!passes || interrupt.aborted) throw error;
         say(`not renewed yet, trying again: ${error.message}`);

@@ -113,8 +113,8 @@ function toleranceOf(voters: number): string {
 }
 
 /**
- * Returns a URL with the given endpoints plus all discovered nodes. The given endpoints alone are not enough, because
- * they may name only the node that is being removed.
+ * Returns a cluster URL that lists the user's endpoints and all nodes in the status report. The user's endpoints alone
+ * are not enough, because they may name only the node that is being removed.
  */
 function endpointsOf({ endpoints }: Reach, { nodes }: ClusterReport): string {
   const given = parseEndpoints(endpoints).map(formatEndpoint);

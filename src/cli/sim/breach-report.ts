@@ -55,7 +55,7 @@ function begunBefore(plan: Plan, place: number, error: unknown): boolean {
   return fault !== undefined && (!(error instanceof LawBroken) || fault.atMs <= error.atMs);
 }
 
-/** Returns the command line that reproduces a seed. It has only the flags that affect the seed's plan. */
+/** Returns the command line that repeats the simulation of `seed`. It includes only the flags that affect the run. */
 export function replayCommand(seed: number, places: readonly number[] | null, flags: SimFlags): string {
   const { minutes, nodes, load, snapshots, watches, locks, extras, reads, faults } = flags;
   return [

@@ -10,7 +10,7 @@ const SEED_MAX = 2 ** 32 - 1;
 const SEEDS_MAX = 1_000_000;
 const MINUTES_MAX = 1_440;
 
-/** Defines `sim`. Its own flags have no environment variables, so that the command line alone determines a run. */
+/** Defines `sim`. The simulation flags have no environment variables, so the command line alone determines a run. */
 export function addSim(parent: Command, io: Io, ends: (code: ExitCode) => void): Command {
   const command = parent
     .command('sim')

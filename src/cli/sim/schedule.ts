@@ -1,4 +1,4 @@
-/** Prints the faults of a plan as a table. */
+/** Formats the faults that are scheduled for a simulation run as a table. */
 import type { Fault, Plan } from '../../sim/index.ts';
 import { columnWidths, tableLine } from '../terminal/table.ts';
 import { faultName } from './fault-names.ts';

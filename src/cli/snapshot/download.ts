@@ -7,8 +7,8 @@ import type { Reach } from '../cluster/http-request.ts';
 import { writeAll } from './new-file.ts';
 
 /**
- * Lower bound of the download's idle timeout. While a node prepares the snapshot it sends only one byte a second, so a
- * shorter timeout could fail every large snapshot.
+ * Minimum idle timeout of the download. While a node prepares the snapshot, it sends only one keep-alive byte per
+ * second. A shorter timeout could expire between two of those bytes.
  */
 const SILENCE_MS_MIN = 3_000;
 

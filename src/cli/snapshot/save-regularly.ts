@@ -16,8 +16,8 @@ export interface Schedule {
 }
 
 /**
- * Delay before a failed save is retried. It doubles after each failure, up to the regular save interval, because each
- * attempt may transfer all data.
+ * Initial delay before a failed save is retried. Each attempt may transfer all data, so the delay doubles after each
+ * failure, up to the regular interval between saves.
  */
 const RETRY_MS = 30_000;
 
@@ -75,7 +75,7 @@ async function passed(ms: number, signal: AbortSignal): Promise<boolean> {
 }
 
 /**
- * Converts a system error, such as a missing folder, to IO_FAILED, so that it is not reported as a bug with a stack.
+ * Converts a system error, such as ENOENT, to IO_FAILED. Otherwise it would be reported as a bug, with a stack trace.
  */
 function withoutStack(error: unknown): QuorateError {
   const isOfSystem = error instanceof Error && 'syscall' in error;

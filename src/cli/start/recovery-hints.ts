@@ -19,8 +19,8 @@ export function withWayBack(error: QuorateError, settings: NodeSettings, line: s
 }
 
 /**
- * Returns a hint with the command that issues this node's certificate. It must run where the cluster's `ca.key` is;
- * elsewhere it would create a new CA that the other nodes do not trust.
+ * Returns a hint with the `quorate certs` command that issues this node's certificate. The user must run that command
+ * where the cluster's `ca.key` is. Elsewhere it would create a new CA, which the other nodes do not trust.
  */
 function certsCommand({ id, peers, tls = null }: NodeSettings): string {
   const own = peers.filter((peer) => peer.id === id).map((peer) => `${id}=${formatEndpoint(peer.address)}`);

@@ -76,9 +76,11 @@ function sayReady(node: RunningNode, io: Io): void {
 }
 
 /**
- * Returns a function that reports whether SIGHUP should stop the node. SIGHUP stops only a node that was started on a
- * terminal; elsewhere the signal usually means something else, such as log rotation. `nohup` depends on this rule too,
- * because Node.js discards the "ignore SIGHUP" setting that it inherits from `nohup`.
+ * Returns a function that reports whether SIGHUP should stop the node. It should only if the node was started on a
+ * terminal. Without a terminal, SIGHUP usually means something else, such as log rotation.
+ *
+ * This rule also makes `nohup` work. Node.js discards the "ignore SIGHUP" setting that it inherits from `nohup`, but
+ * `nohup` also redirects the standard streams away from the terminal.
  */
 function hangupHeeder(log: Logger): () => boolean {
   // Check now, because `isatty` returns false once the terminal has been closed.
@@ -141,8 +143,8 @@ function warn(settings: NodeSettings, log: Logger): void {
 }
 
 /**
- * Exits when the parent process ends, which closes the pipe on file descriptor 3. Leadership is not handed over,
- * because this is for `quorate demo`, whose other nodes exit too.
+ * Makes this process exit when its parent does, which it detects when the pipe on file descriptor 3 closes. The node
+ * does not transfer leadership first: the parent is `quorate demo`, so all other nodes exit at the same time.
  */
 function dieWithParent(): void {
   const pipe = new Socket({ fd: 3, readable: true, writable: false });

@@ -30,8 +30,9 @@ export function tuneV8(growsBytes: number): void {
   // Set this flag only on V8 11. Other versions do not know it and would print a warning on standard error.
   if (process.versions.v8.startsWith('11.')) setFlagsFromString(`--interrupt-budget=${OPTIMISED_AFTER}`);
   setFlagsFromString('--always-sparkplug');
-  // Keep V8 from aborting the process after four slow collections above 80 % of the heap limit. The node refuses new
-  // writes at 75 % (server/space/heap-watch.ts), but writes in progress may still push the heap above 80 %.
+  // By default, V8 aborts the process after four slow garbage collections with the heap more than 80 % full. Disable
+  // that check. The node refuses new writes when the heap is 75 % full (server/space/heap-watch.ts), but writes in
+  // progress may still push it above 80 %.
   setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   const letHeapGrow = (): void => {
     const percent = growingPercent(getHeapStatistics().used_heap_size, growsBytes);

@@ -1,4 +1,4 @@
-/** Shows bytes to people and programs. Keys and values need not be text. */
+/** Formats keys and values, which may be arbitrary bytes, for terminals and for JSON. */
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Decodes the bytes as UTF-8. Returns null if they are not valid UTF-8. */

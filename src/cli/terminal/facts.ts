@@ -1,4 +1,4 @@
-/** Prints several facts about one thing: a table of names and values, or one JSON object. */
+/** Prints a set of named values, as a two-column table or as one JSON object. */
 import { jsonText } from './bytes-text.ts';
 import type { Output } from './output.ts';
 

@@ -1,4 +1,4 @@
-/** Prints errors, in one form for people and one for programs. */
+/** Formats errors as readable text or as JSON. */
 import { styleText } from 'node:util';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { jsonText, linesOf } from './bytes-text.ts';
@@ -27,8 +27,8 @@ export function describeFailure(
 }
 
 /**
- * Returns the hint for an error. For a write with an unknown outcome, the hint is the `quorate resolve` command, which
- * is more useful than advice about the connection.
+ * Returns the hint for an error. If it is unknown whether a write took effect, the hint suggests `quorate resolve`,
+ * which finds that out. This replaces the error's own hint.
  */
 function hintOf(
   { code, details: { operation, hint } }: QuorateError,

@@ -19,7 +19,7 @@ export interface Shown {
 export interface OutputOptions {
   readonly format: OutputFormat;
   readonly color: boolean;
-  /** Whether `Output.one` adds a newline in raw format. If false, a value is printed exactly as it is stored. */
+  /** Whether `Output.one` ends raw bytes with a newline. If false, a stored value is printed exactly as it is. */
   readonly lines: boolean;
 }
 
@@ -55,7 +55,9 @@ export class Output {
     await write(this.#stream, text);
   }
 
-  /** Prints one result: a table with one row if there are columns, otherwise a sentence. */
+  /**
+   * Prints one result. In table format, it prints a one-row table if `columns` is given, and otherwise a plain line.
+   */
   async one(shown: Shown, columns: readonly string[] = []): Promise<void> {
     if (this.format === 'json') return await this.write(`${jsonText(shown.json)}\n`);
     if (this.format === 'raw') return await this.#raw(shown.raw);
@@ -64,8 +66,8 @@ export class Output {
   }
 
   /**
-   * Prints a stream of results, one line each, and returns their number. If `width` is given, cells are cut so that the
-   * table fits.
+   * Prints a stream of results, one line each, and returns their number. Table cells are truncated to fit `width`,
+   * which defaults to the width of the terminal.
    */
   async many(
     columns: readonly string[],
@@ -78,7 +80,7 @@ export class Output {
     let widths: readonly number[] | null = null;
     const flush = async (): Promise<void> => {
       if (waiting.length === 0) return;
-      // Load the table code only now: measuring the width of characters needs 50 ms to set up, at every start.
+      // Import table.ts lazily. Loading it takes 50 ms, which would otherwise delay every command.
       const { columnWidths, tableLine } = await import('./table.ts');
       const first = widths === null;
       const before = widths === null ? columns : widths.map((each) => ' '.repeat(each));

@@ -13,7 +13,7 @@ export function stopPrinting(): void {
 }
 
 export interface StoppingOptions {
-  /** Synchronous cleanup that runs if the process exits before the `Stopping` is disposed of. */
+  /** Synchronous cleanup that runs if the process exits before the graceful stop is complete, as on a second Ctrl-C. */
   readonly atOnce?: () => void;
   /** Whether SIGHUP counts as a request to stop. */
   readonly heedsHangup?: () => boolean;

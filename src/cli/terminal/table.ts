@@ -1,4 +1,4 @@
-/** Aligns columns by the width that a terminal shows, not by the number of code units. */
+/** Aligns table columns by the display width of their text, which can differ from the string length. */
 import { stripVTControlCharacters } from 'node:util';
 import stringWidth from 'string-width';
 import { styledLine } from './bytes-text.ts';

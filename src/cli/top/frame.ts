@@ -1,4 +1,4 @@
-/** Formats one reading of a cluster for a terminal. */
+/** Formats one screen of `quorate top`. */
 import { type Column, fittingColumns } from '../terminal/columns.ts';
 import { duration } from '../doctor/figures.ts';
 import { paint } from '../terminal/failure.ts';

@@ -1,6 +1,4 @@
-/**
- * Reads keys while `top` draws. The terminal is in raw mode: it does not echo keys, and Ctrl-C arrives as a character.
- */
+/** Reads key presses for `quorate top`. The terminal is in raw mode, so it echoes nothing and Ctrl-C is a character. */
 import type { Io } from '../terminal/io.ts';
 import { Deferred } from '../../server/contract/deferred.ts';
 
@@ -38,7 +36,7 @@ export class Keys implements Disposable {
     else if (keys.includes(CTRL_Z)) {
       this.#suspended();
       this.#stdin.setRawMode?.(false);
-      // Signals the whole process group, as the terminal does outside of raw mode.
+      // Suspend the whole process group (pid 0), as Ctrl-Z does when the terminal is not in raw mode.
       process.kill(0, 'SIGTSTP');
     }
   };

@@ -1,4 +1,4 @@
-/** Reads the state of a cluster once, and compares it with the reading before. */
+/** Polls the status and metrics of all nodes for `quorate top`, and computes rates from two consecutive polls. */
 import * as v from 'valibot';
 import { askCluster, bodyOf, stateOf, votersIn } from '../cluster/status.ts';
 import type { ClusterReport, NodeReport } from '../cluster/status.ts';

@@ -1,6 +1,6 @@
 /**
- * Draws on the terminal's alternate screen, without a cursor and with long lines cut off. `restore` undoes all of this.
- * It can be called at any time, and more than once.
+ * Draws on the terminal's alternate screen, with the cursor hidden and line wrapping turned off. `Screen.restore`
+ * returns the terminal to normal, and is safe to call at any time and more than once.
  */
 import type { OutputStream } from '../terminal/io.ts';
 

@@ -15,7 +15,7 @@ import { Screen } from './screen.ts';
 
 export interface TopOptions {
   readonly reach: Reach;
-  /** The timeout for each node. A node that does not answer delays the whole reading by this much. */
+  /** The timeout for each node's answer. One unresponsive node delays each refresh by this much. */
   readonly timeoutMs: number;
   /** If no node answers the first poll within `timeoutMs`, the poll is retried with this longer timeout. */
   readonly patienceMs: number;
@@ -24,15 +24,15 @@ export interface TopOptions {
 }
 
 /**
- * How `top` outputs its readings of the cluster. If `atOnce` is true, the first reading is shown although it has no
- * rates yet. Output for scripts sets `atOnce` to false, because a script could mistake missing rates for 0.
+ * How `top` outputs each poll of the cluster. The first poll has no request rates, because a rate needs two polls. It
+ * is shown only if `atOnce` is true. Output for scripts skips it, because a script could read a missing rate as 0.
  */
 interface Show {
   readonly atOnce: boolean;
   readonly show: (figures: Figures) => void | Promise<void>;
 }
 
-/** Delay between the first two readings. It is short because rates cannot be shown before the second reading. */
+/** Delay between the first two polls of the cluster. It is short because request rates need two polls. */
 const FIRST_RATES_MS = 250;
 
 export async function top(io: Io, out: Output, options: TopOptions): Promise<ExitCode> {
@@ -55,7 +55,7 @@ export async function top(io: Io, out: Output, options: TopOptions): Promise<Exi
     return await watched(options, { atOnce: true, show }, Promise.race([stopping.asked, keys.quit]));
   } finally {
     restore();
-    // Prints the last reading again on the normal screen, so that it stays visible.
+    // Leaving the alternate screen erases the table, so print the last table again on the normal screen.
     await out.write(last.map((line) => `${line}\n`).join(''));
   }
 }

@@ -19,8 +19,8 @@ export async function transferLeadership(
 ): Promise<void> {
   const previous = leaderOf(report);
   const target = report.nodes.find(({ id }) => id === to)?.status ?? null;
-  // Refuse to transfer leadership to a node that is not serving clients. The leader does not catch this case, because
-  // such a node may still vote and acknowledge entries.
+  // Refuse a target node that is not serving clients. Such a node may still vote and acknowledge entries, so the leader
+  // itself would accept it as a target.
   if (target !== null && target.phase !== 'serving')
     throw new QuorateError('TRANSFER_REFUSED', `${to} is ${target.phase}: ${target.waitingFor}`);
   const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`;
