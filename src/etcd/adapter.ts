@@ -28,14 +28,14 @@ import type { Admit, EtcdNode, Sender } from './contract/node.ts';
  */
 const STREAMS_MAX = 1_000;
 /**
- * The HTTP/2 flow-control window. It holds a value of the maximum size. With the default of 64 KiB, a put of such a
- * value would take several round trips.
+ * The HTTP/2 flow-control window, which is large enough for a put of the largest value. With the default of 64 KiB,
+ * such a put would take several round trips.
  */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 
 /** The idle time before TCP keep-alive probes begin. */
 const KEEP_ALIVE_MS = 30_000;
-/** A client that has unread responses and reads nothing for this long is disconnected, like a WebSocket client. */
+/** A client with unread responses is disconnected after its connection has been idle for this long. */
 const ANSWER_TIMEOUT_MS = 300_000;
 
 export class EtcdAdapter {
@@ -66,9 +66,10 @@ export class EtcdAdapter {
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setNoDelay(true);
-    // Event-loop time is shared fairly between clients, so the time spent reading this socket is charged to a client.
-    // Before the first call, that client is identified by its IP address, and afterwards by the call's credentials. If
-    // calls of different clients arrive, as through a proxy, the time is charged to `SEVERAL`.
+    // The adapter shares event-loop time fairly among clients. It charges the time spent reading this socket:
+    // - before the first call, to the socket's IP address;
+    // - afterwards, to the client that the calls' credentials identify;
+    // - to the placeholder `SEVERAL` if different clients use the socket, as through a proxy.
     const address: Caller = `address:${socket.remoteAddress}`;
     let caller: Caller | null = null;
     const admitAndNote: Admit = (headers) => {
@@ -106,8 +107,8 @@ export class EtcdAdapter {
     if ('code' in sender) return refuse(stream, sender);
     const call = this.#call(stream, socket, sender, headers);
     const method = BY_GRPC_PATH.get(headers[':path'] ?? '');
-    // Abort the call if its credentials expire or are revoked while it runs. This applies to all calls, not only
-    // streams, because a call may wait for a lock, or the client may send its request slowly.
+    // Abort the call if its credentials expire or are revoked while it runs. Unary calls need this too, because they
+    // can also last long: a call may wait for a lock, or the client may send its request slowly.
     const ended = sender.follow?.(() => revoke(stream));
     if (ended !== undefined) stream.on('close', ended);
     void serveGrpc(stream, method, call, this.#requestBytesMax);
@@ -138,7 +139,7 @@ export class EtcdAdapter {
 function revoke(stream: ServerHttp2Stream): void {
   // Stop reading requests, because the client may ignore the error and send more.
   stream.removeAllListeners('data');
-  // Close the stream if no response has been sent yet. Otherwise `refuse` closes it after sending the trailers.
+  // `refuse` closes the stream only if the response has already begun. In the other case, close it here.
   if (!stream.headersSent) setImmediate(() => stream.close());
   refuse(stream, etcdError('invalidToken'));
 }

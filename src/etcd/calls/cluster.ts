@@ -20,7 +20,8 @@ export async function listMembers(
 
 /**
  * Adds a member, which joins the cluster once it is started. Quorate needs a node name, but etcd's request has only a
- * peer URL. The name is therefore the URL's user name if it has one, and otherwise the first label of its host name.
+ * peer URL. The name is taken from the URL's user name, or else from its host name: both `http://n4@10.0.0.4` and
+ * `http://n4.example.com` give `n4`.
  */
 export async function addMember(
   { peerURLs }: MessageOf<typeof schema.MemberAddRequest>,

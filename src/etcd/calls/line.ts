@@ -1,7 +1,7 @@
 /**
- * The wait queue ("line") behind a lock or an election. Each waiter has one key, named after its lease. The keys are
- * the same as in etcd's Go package `concurrency`, so users of that package and users of the `Lock` and `Election`
- * services share one queue.
+ * The wait queue ("line") of a lock or an election. Each waiter has one key, named after its lease. etcd's Go package
+ * `concurrency` names its keys in the same way, so its users share one queue with users of the `Lock` and `Election`
+ * services.
  *
  *   NAME/694d8257011f3310   created at revision 12   holds the lock
  *   NAME/694d8257011f3315   created at revision 15   waits until the key above is deleted
@@ -108,7 +108,7 @@ async function untilDeleted(key: Bytes, from: number, call: Call): Promise<void>
     for await (const { type } of changes({ start: key, end: null }, from, call))
       if (type === 'delete') return;
   } catch (error) {
-    // Ignore COMPACTED: the watch may have missed the deletion, but the caller then reads the wait queue again.
+    // COMPACTED means that the watch may have missed the deletion. Return anyway: `untilFirst` checks the queue again.
     if (!QuorateError.is(error) || error.code !== 'COMPACTED') throw error;
   }
 }

@@ -12,12 +12,12 @@ import { fromQuorate, GRPC } from '../contract/status.ts';
 import type { Failure } from './failure.ts';
 import { keyValue, RECORD_BYTES } from './kv/ranges.ts';
 
-/** The flow-control window of a watch: how many bytes of events the node may send ahead of the client's reading. */
+/** The flow-control window of a watch: how many bytes of events the node may send that the client has not read yet. */
 const WINDOW_BYTES = 512 * 1024;
 /** Interval between progress notifications for a watch that requests them: 10 minutes, as in etcd. */
 const PROGRESS_MS = 600_000;
 /**
- * The `watch_id` of a response that belongs to no single watch: a refused creation, or progress of the whole stream.
+ * The `watch_id` of a response that refuses to create a watch, or that reports progress for all watches of a stream.
  */
 export const NO_WATCH = -1;
 
@@ -45,9 +45,11 @@ export class OpenWatch {
   #created: (() => void) | null = null;
   #revision = 0;
   #eventRevision = 0;
-  /** The pending `caughtUp` calls. They resolve when all events so far have been sent, or when the watch ends. */
+  /** Callbacks that resolve the pending `caughtUp` calls. They run when the node reports progress or the watch ends. */
   #asking: (() => void)[] = [];
-  /** Bytes of events that have been consumed, but not yet returned to the node as flow-control credit. */
+  /**
+   * Bytes of consumed events that have not been reported to the node yet. A report lets the node send that much more.
+   */
   #takenBytes = 0;
   /** Events that are buffered until the node has sent the remaining events of the same revision. */
   #parts: Draft<MessageOf<typeof Event>>[] = [];
@@ -166,8 +168,8 @@ export class OpenWatch {
   }
 
   /**
-   * Records that `bytes` of events were consumed. Flow-control credit is returned to the node only once it adds up to
-   * half a window, because most events are small.
+   * Records that `bytes` of events were consumed. Once half of the flow-control window is consumed, tells the node that
+   * it may send that much more. Most events are small, so a message for each event would be wasteful.
    */
   #taken(bytes: number): void {
     this.#takenBytes += bytes;

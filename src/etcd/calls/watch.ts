@@ -67,8 +67,8 @@ class Watches implements WatchStream {
     let last = Promise.resolve();
     let waiting = 0;
     for await (const request of requests) {
-      // A watch without a start revision needs the current revision. Start that read now, so that the reads for many
-      // requests run concurrently.
+      // A watch without a start revision begins after the current revision. Requests are served one at a time, so start
+      // reading that revision now. The reads for many requests then run concurrently.
       const now = request.create_request?.start_revision === 0 ? currentRevision(this.call) : null;
       now?.catch(() => {});
       waiting += 1;
@@ -110,8 +110,8 @@ class Watches implements WatchStream {
   }
 
   /**
-   * Creates a watch without waiting for the node's answer. Clients match create responses to their requests by order.
-   * That order is preserved, because the node answers watch requests in the order in which it receives them.
+   * Creates a watch without waiting for the node's answer. etcd clients expect the `created` responses in the order of
+   * their requests. The responses keep that order, because the node answers watch requests in the order of arrival.
    */
   async #create(request: WatchCreateRequest, now: Promise<number> | null): Promise<void> {
     const { key, range_end: end, start_revision: start, watch_id: wantedId } = request;
@@ -141,9 +141,9 @@ class Watches implements WatchStream {
   }
 
   /**
-   * Sends a progress response, which promises that every watch in the stream has received all events up to the
-   * response's revision. That revision must not be lower than the revision of any event or progress response sent
-   * before, so this method queries the watches again until it is high enough.
+   * Sends a progress response. It tells the client that every watch in the stream has received all events up to the
+   * response's revision. The client must never see revisions go backwards. This method therefore polls the watches
+   * until all of them have reached the highest revision that the stream has sent in an event or progress response.
    */
   async #tellProgress(): Promise<void> {
     while (!this.call.signal.aborted) {

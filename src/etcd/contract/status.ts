@@ -89,8 +89,8 @@ export function fromQuorate(error: unknown): EtcdError {
   if (error instanceof TooManyFields) return etcdError('requestTooLarge');
   if (!QuorateError.is(error))
     return new EtcdError(GRPC.INTERNAL, error instanceof Error ? error.message : String(error));
-  // If the write may have been applied, report one of etcd's timeout errors, which have exactly that meaning. Another
-  // UNAVAILABLE error could make the client retry the write and apply it twice.
+  // If the write may have been applied, report a timeout, which to etcd clients means that the outcome is unknown. Any
+  // other UNAVAILABLE error could make the client retry the write and apply it twice.
   if (error.outcome === 'unknown' && error.code !== 'INTERNAL')
     return etcdError(error.code === 'TIMEOUT' ? 'timeout' : 'timeoutByLeader');
   const known = KNOWN[error.code];

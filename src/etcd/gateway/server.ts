@@ -68,7 +68,7 @@ export async function serveJson(
 /** Disables the connection's idle timeout, because a watch may send nothing for a long time. */
 function stayOpen(request: IncomingMessage): void {
   const { socket } = request;
-  // The HTTP listener sets a new timeout when the request body ends, so clear the timeout only after that.
+  // The node's HTTP server sets a new idle timeout when the request body ends, so clear the timeout only after that.
   if (request.complete) socket.setTimeout(0);
   else request.once('end', () => socket.setTimeout(0));
 }

@@ -19,8 +19,8 @@ export function withPrefix(data: Uint8Array, messageBytes: number = data.length 
 }
 
 /**
- * How many bytes one stream may buffer in addition to a message of the maximum size. Copying this many bytes takes
- * about 10 ms.
+ * Maximum number of request bytes that one stream may buffer, in addition to one message of the maximum size. The limit
+ * keeps the buffer small enough to be copied in about 10 ms when it grows.
  */
 const BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
@@ -128,7 +128,8 @@ export async function* messagesIn(
 
 /**
  * Reads the single message of a unary call. It uses stream events, because an async iterator is too expensive for such
- * short calls. If the message arrives in several chunks, `hold` is called to start counting the buffered bytes.
+ * short calls. If the message arrives in several chunks, it calls `hold` to get a callback that counts the buffered
+ * bytes against the client's memory limit.
  */
 export async function messageIn(stream: Readable, bytesMax: number, hold: () => Held): Promise<Uint8Array> {
   const messages = new Messages(bytesMax);

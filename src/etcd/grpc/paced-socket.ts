@@ -8,8 +8,8 @@ import { Duplex } from 'node:stream';
 import { hideSlashes } from './authority.ts';
 
 /**
- * Limits for one piece of data that is passed to the HTTP/2 server. The piece ends with the frame that reaches either
- * limit. A gRPC call has at least two frames.
+ * Limits for how much data is passed to the HTTP/2 server at a time: a number of HTTP/2 frames, and a size. The last
+ * frame may exceed the size limit. A gRPC call has at least two frames, so 16 frames are at most 8 calls.
  */
 const PIECE_FRAMES = 16;
 const PIECE_BYTES = 16 * 1024;
@@ -29,7 +29,7 @@ const HEADERS_FRAME = 1;
 export class PacedSocket extends Duplex {
   readonly #socket: Socket;
   readonly #turn: () => Promise<void>;
-  /** The number of bytes to pass on before the next frame header. Initially this is the connection preface. */
+  /** The number of bytes until the next HTTP/2 frame header. A connection begins with a preface instead of a frame. */
   #restBytes = PREFACE_BYTES;
   #hasSeenCall = false;
   /**
@@ -74,8 +74,8 @@ export class PacedSocket extends Duplex {
       if (end + FRAME_HEADER_BYTES > received.length) break;
       const payloadBytes = received.readUIntBE(end, 3);
       const payloadAt = end + FRAME_HEADER_BYTES;
-      // Wait for the first HEADERS frame to arrive completely, and then fix its `:authority` header. Skip this for an
-      // oversized frame, because the HTTP/2 server closes the connection as soon as it sees the frame's length.
+      // etcdctl 3.4 sends an invalid `:authority` header, which `hideSlashes` repairs in the first HEADERS frame. Wait
+      // until that frame is complete, unless it is oversized: the HTTP/2 server then closes the connection anyway.
       if (!this.#hasSeenCall && received[end + 3] === HEADERS_FRAME && payloadBytes <= FRAME_BYTES_MAX) {
         if (payloadAt + payloadBytes > received.length) break;
         hideSlashes(received.subarray(payloadAt, payloadAt + payloadBytes));
@@ -90,8 +90,8 @@ export class PacedSocket extends Duplex {
   }
 
   /**
-   * Delays small writes briefly, so that a call's response and its status share one TCP packet. Node.js writes the
-   * status two event-loop turns after the response, and a packet costs as much CPU time as several calls.
+   * Delays small writes briefly, so that a call's response and its gRPC status share one TCP packet. Node.js writes the
+   * status two event-loop turns after the response. A second packet would cost as much CPU time as several calls.
    */
   override _writev(chunks: readonly { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const socket = this.#socket;

@@ -48,8 +48,8 @@ export class Links {
     if (links.size >= LINKS_MAX) closeIdle(links);
     const link = new NodeLink(connect, () => this.#turns.take(caller));
     links.set(sender, link);
-    // If the node terminates this in-process connection, close the client's TCP connection too. That is the only way to
-    // free the responses that the client has not read.
+    // If the node forcibly disconnects this client, close its TCP connection too. Otherwise the responses that the
+    // client has not read would stay in memory.
     link.socket.once('terminated', () => socket.destroy());
     link.socket.once('close', () => {
       if (links.get(sender) === link) links.delete(sender);

@@ -94,9 +94,8 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   }
 
   /**
-   * Starts memory accounting for one incomplete request. Call the returned function with the number of bytes buffered
-   * so far, and with 0 when the request is complete. The node counts these bytes like a partly received WebSocket
-   * message.
+   * Returns a function that counts one partly received request against the client's memory limit. Call that function
+   * with the number of bytes buffered so far, and with 0 when the request is complete.
    */
   request(): (bytes: number) => void {
     let told = 0;
@@ -110,8 +109,8 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
 
   send(frame: Uint8Array, sent?: () => void): void {
     if (this.#isClosed) return;
-    // Do not emit `buffered` here. The node is in the middle of sending, and that event would make it send the same
-    // messages again.
+    // Count the bytes without calling `hold`, which emits `buffered`. The node is in the middle of sending, and would
+    // react to that event by sending the same messages again.
     this.#heldBytes += frame.length;
     // There is deliberately no `catch`: `#received` rejects only on a bug, which should crash the process.
     void this.#received(frame).then(() => this.#release(frame.length));
@@ -130,7 +129,9 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
     this.emit('terminated');
   }
 
-  /** Does nothing: the node's limit for requests in flight is the only backpressure here. */
+  /**
+   * Does nothing, because this socket cannot be paused. The node's limit on requests in flight provides backpressure.
+   */
   pause(): void {}
   resume(): void {}
 }

@@ -33,8 +33,8 @@ interface Open {
 
 const ID_MAX = 2 ** 32 - 1;
 /**
- * Queued requests are batched into one frame, which is sent as soon as they exceed this size. The limit keeps frames
- * below the node's maximum frame size, which is the maximum request size plus 512 KiB.
+ * Queued requests are sent to the node together in one frame, at the latest when they exceed this size. This keeps the
+ * frame below the node's frame size limit, which is the maximum request size plus 512 KiB.
  */
 const SHARED_FRAME_BYTES = 256 * 1024;
 
@@ -139,8 +139,9 @@ export class NodeLink {
   }
 
   /**
-   * Awaits `writing`, a task that encodes a large response, and returns its result. Meanwhile no further answers from
-   * the node are delivered, and they count as unread. This backpressure keeps large responses from piling up in memory.
+   * Awaits `writing`, a task that encodes a large response, and returns its result. Meanwhile this link holds back
+   * further answers from the node. The node sees them as unread and stops answering this client, so large responses
+   * cannot pile up in memory.
    */
   async whileWriting<T>(writing: Promise<T>): Promise<T> {
     this.#writing.add(writing);

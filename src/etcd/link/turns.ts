@@ -12,7 +12,7 @@ export interface TurnHost {
   endOfTurn(task: () => void): unknown;
   /** Returns true while more than one client is using the node. */
   isShared(): boolean;
-  /** Pauses clients that have a lasting backlog, in favour of the others. See src/server/clients/bulk-pauses.ts. */
+  /** Pauses clients that keep sending more than the node can handle. See src/server/clients/bulk-pauses.ts. */
   readonly pauses: {
     isPaused(caller: Caller): boolean;
     afterPause(task: () => void): void;
@@ -27,7 +27,10 @@ export interface TurnHost {
  */
 const TURN_MS = { alone: 8, shared: 1 };
 
-/** A placeholder client identity for work that is done on behalf of several clients. Such work is never paused. */
+/**
+ * The client identity to which the adapter charges its time if several clients share one connection. The adapter never
+ * reports a backlog for this identity, because pausing it would delay all of those clients.
+ */
 export const SEVERAL: Caller = 'node';
 
 export class Turns {
@@ -36,7 +39,7 @@ export class Turns {
   #beganAt: number | null = null;
   /** For each client, the callbacks that resume its waiting work. The first client in the map is served next. */
   readonly #waiting = new Map<Caller, Set<() => void>>();
-  /** The clients that were served in this event-loop turn and still had work when its time was used up. */
+  /** The clients that still had work waiting when the time budget ran out, although they were served in this turn. */
   #behind: readonly Caller[] = [];
 
   constructor(host: TurnHost) {
@@ -54,7 +57,7 @@ export class Turns {
     });
   }
 
-  /** Whether `caller` may run without queueing: it must not be paused, and no unpaused client may be waiting. */
+  /** Whether the client `caller` may run without queueing. True if it is not paused and all waiting clients are. */
   #isNext(caller: Caller): boolean {
     const { pauses } = this.#host;
     for (const other of this.#waiting.keys()) if (!pauses.isPaused(other)) return false;

@@ -13,7 +13,7 @@ const STEP_FIELDS = 2_048;
 /** For estimating the cost of encoding: copying this many bytes takes as long as encoding one field. */
 const BYTES_PER_FIELD = 256;
 
-/** Whether the message is too large to encode in one step, that is, it costs more than `STEP_FIELDS` fields. */
+/** Whether the message must be encoded in several steps, because its estimated cost exceeds `STEP_FIELDS`. */
 export function isLong(draft: unknown): boolean {
   return costOf(draft) > STEP_FIELDS;
 }

@@ -235,7 +235,7 @@ function takeField(room: Room): void {
   if (room.fields < 0 || room.depth < 0) throw new TooManyFields();
 }
 
-/** Reads a length, and limits the reader to that many bytes. Returns the previous limit. */
+/** Reads the length prefix of a field, and limits the reader to the field's bytes. Returns the previous limit. */
 function enter(from: Reader): number {
   const outerEnd = from.len;
   const end = from.size() + from.pos;
@@ -267,7 +267,7 @@ function set(values: Record<string, unknown>, { name, rule }: Row, value: unknow
   const list = values[name];
   if (rule !== 'many') values[name] = value;
   else if (Array.isArray(list) && list.length > 0) list.push(value);
-  // Replace the empty default list instead of appending to it, because all messages of this type share it.
+  // For the first item, create a new list. The empty default list is shared by all messages of this type.
   else values[name] = [value];
 }
 

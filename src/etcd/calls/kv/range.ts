@@ -101,8 +101,8 @@ function isWithinBounds({ modRevision, createRevision }: KvRecord, request: Rang
 }
 
 /**
- * Converts the request's revision filters to a filter that the node applies while scanning. Negative bounds are dropped
- * here; `select` later applies the exact bounds.
+ * Converts the request's revision filters to a filter that the node applies while scanning. A negative bound becomes 0
+ * (no limit). The result is still exact, because `select` filters the records again with the original bounds.
  */
 function filterOf(request: RangeRequest): RevisionFilter | undefined {
   if (!isBounded(request)) return undefined;

@@ -108,8 +108,8 @@ export class Snapshot {
   }
 
   /**
-   * Counts the `bytes` of the pages read so far against the client's memory limit, because they stay buffered until the
-   * whole response is sent. Throws if the range is too large or the call was cancelled.
+   * Counts `bytes`, the size of the records read so far, against the client's memory limit. The records stay in memory
+   * until the whole response is sent. Throws if the range is too large or the call was cancelled.
    */
   #gathered(bytes: number): void {
     const { link, signal } = this.#call;

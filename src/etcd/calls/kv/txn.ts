@@ -1,10 +1,11 @@
 /**
  * Implements etcd's method `KV.Txn`. Each etcd operation becomes one step of a Quorate transaction.
  *
- * Range reads can return more data than the reply to a log entry should hold. The transaction therefore only counts the
- * keys of a range, and the records are read afterwards, at the transaction's revision. That read also sees writes that
- * came later in the same transaction. The adapter undoes those writes in the response, using the previous records that
- * they returned.
+ * A range read can be too large for the reply to a transaction, so it is done in three stages:
+ * 1. The transaction only counts the keys in the range.
+ * 2. Afterwards, the adapter reads the records at the transaction's revision.
+ * 3. Those records include writes that follow the range read in the same transaction. The adapter undoes these writes
+ *    in the response, using the previous records that the writes returned.
  */
 import type {
   Compare,
@@ -41,8 +42,8 @@ export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft
   try {
     return { ...(await answer(call)), header: headerOf(call, { revision: reply.revision, term }) };
   } catch (error) {
-    // If the transaction's writes were committed and only reading its ranges failed, report a timeout. Clients do not
-    // retry after a timeout, so the writes are not applied twice.
+    // Reading the transaction's ranges has failed. If the transaction has written anything, the client must not retry
+    // it, so report a timeout. etcd clients do not retry a write after a timeout.
     throw history.hasChanges ? etcdError('timeoutByLeader') : error;
   }
 }
@@ -75,9 +76,9 @@ async function run(
 }
 
 /**
- * Converts an etcd transaction to a Quorate transaction. `read` collects the key ranges that the transaction reads. A
- * later write into such a range gets `returnPrevious`, so that the adapter can reconstruct the records as they were
- * before that write.
+ * Converts an etcd transaction to a Quorate transaction. `read` collects the key ranges that the transaction reads. The
+ * adapter fetches those ranges only after the transaction, so it must undo later writes to them in the response. Each
+ * such write therefore gets `returnPrevious`, which makes it return the records that it replaced.
  */
 function operationOf({ compare, success, failure }: schema.TxnRequest, read: KeyRange[]): TxnOperation {
   const stepsOf = (ops: readonly schema.RequestOp[]): TxnStep[] => ops.map((op) => stepOf(op, read));
@@ -133,8 +134,9 @@ function writeOf({
 }
 
 /**
- * Converts a range read to a transaction step. For a range of several keys, the step only counts them, and the records
- * are fetched later. The step still makes the node check the read permission and the requested revision.
+ * Converts a range read to a transaction step. For a range of several keys, the step only counts the keys, and the
+ * adapter fetches the records after the transaction. The count is there so that the transaction fails if the client may
+ * not read the range, or if the requested revision is unavailable.
  */
 function rangeStep({ key, range_end: end, revision }: schema.RangeRequest, read: KeyRange[]): TxnStep {
   const range = rangeOrNothing(key, end);
@@ -181,7 +183,10 @@ function hasChanged(result: StepResult): boolean {
   return result.type === 'put' || (result.type === 'delete' && result.deleted > 0);
 }
 
-/** A function that builds a response. It is called only after all writes of the transaction have been collected. */
+/**
+ * Builds the response to a transaction or one of its operations. It must be called only after all writes of the
+ * transaction are in `History`, because the response to a range read has to undo the writes that follow the read.
+ */
 type Answer<T> = (call: Call) => Promise<Draft<T>>;
 
 function answerTo(
