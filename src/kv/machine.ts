@@ -43,8 +43,8 @@ import type { ValueStatus } from './rows/value-blocks.ts';
  */
 const NO_TERM = 0;
 /**
- * Balances the two jobs of `cleanUp`: freeing history events and defragmenting value storage. For each event that
- * `cleanUp` may free, defragmentation may examine this many values. Both jobs then take about equally long.
+ * `cleanUp(eventsMax)` frees up to `eventsMax` history events, and examines up to `eventsMax * LOOKS_PER_EVENT` values
+ * for defragmentation. With this ratio, both jobs take about equally long.
  */
 const LOOKS_PER_EVENT = 10;
 

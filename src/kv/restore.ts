@@ -104,8 +104,9 @@ export class StateRestorer {
     const { leases, history } = this.#state.tables;
     const scalars = this.#scalars;
     invariant(scalars !== null, 'a state has scalars');
-    // Check that no history is missing: the replay must have reached the snapshot's revision. Skip the check if the
-    // snapshot has no history to replay, as is the case just after a cluster was restored from a backup.
+    // Check that no history is missing: replaying the snapshot's changes must end at the snapshot's revision. A
+    // snapshot whose history is fully compacted has no changes and is exempt. This occurs after a restore from a
+    // backup.
     const isWithoutPast = this.#revision === EMPTY_STORE && scalars.floor >= scalars.revision;
     invariant(isWithoutPast || scalars.revision === this.#revision, 'history goes on to the present');
     for (const id of this.#endedLeases) leases.remove(id);

@@ -47,8 +47,8 @@ export interface StateMachine {
   apply(index: number, clusterTimeMs: number, requests: readonly Request[], term?: number): Reply[];
 
   /**
-   * Like `apply`, but may return before a long entry is fully executed. Call `advance` to continue the entry; it pushes
-   * the remaining replies to the returned array.
+   * Like `apply`, but may return before a long entry is fully executed. The returned array then holds only the replies
+   * so far. Call `advance` to continue the entry and to append the remaining replies to that array.
    *
    * `isAwaited` is called at the start of each request, and returns whether a client of this node waits for the reply.
    * If no client waits, the values in the reply may be replaced by zeros of the same length.
@@ -74,9 +74,9 @@ export interface StateMachine {
   advance(stepsMax: number): number;
 
   /**
-   * Estimates how many keys the operation would delete, compare or scan if it ran now. Only keys in ranges and keys of
-   * a revoked lease are counted, so the result is 0 for an operation on single keys. For a transaction, the branch with
-   * more keys is counted. Unlike most reads, this method does not first finish a partly executed log entry.
+   * Estimates the cost of an operation, as the number of keys that it would delete, compare or scan if it ran now.
+   * Counts only the keys in ranges and the keys of a revoked lease; single keys count as 0. For a transaction, counts
+   * the branch with more keys. Unlike most reads, this method leaves a partly executed log entry unfinished.
    */
   keysOf(operation: Operation): number;
 
@@ -90,8 +90,8 @@ export interface StateMachine {
    * Returns leases whose deadline has passed at `clusterTimeMs`, which may be later than the last applied entry's
    * timestamp. The leader proposes a `leaseExpire` for them, and calls this again once that operation is applied.
    *
-   * `max` limits the number of leases plus the number of their keys, so that the expiry is quick to apply. The first
-   * due lease is always returned, even if it exceeds `max`.
+   * The returned leases and their keys together number at most `max`, so that the expiry is quick to apply. The first
+   * due lease is always returned, even if it has too many keys.
    */
   leasesDue(clusterTimeMs: number, max: number): bigint[];
 

@@ -24,9 +24,9 @@ export function weightOf(weights: CallerWeights | undefined, caller: Caller): nu
 }
 
 /**
- * Whether the client identity `caller` may use something, such as a session, that `owner` created. A node may act for
- * any owner. All clients that are identified only by IP address count as one owner, because a client's address may
- * change while it runs. So any such client can use another's session if it can guess the session's id.
+ * Whether the client identity `caller` may use a resource, such as a session, that `owner` created. The identity `node`
+ * may use any resource. Clients without a certificate or token all count as one owner, because their IP addresses may
+ * change. Only a session's secret id keeps these clients from using each other's sessions.
  */
 export function isSameOwner(caller: Caller, owner: Caller): boolean {
   return caller === owner || caller === 'node' || (isAddress(caller) && isAddress(owner));

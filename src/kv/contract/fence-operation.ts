@@ -27,8 +27,9 @@ export interface Fence {
 export interface FencedPrefix {
   readonly prefix: Bytes;
   /**
-   * The key prefix of the wait queue of the lock that guards `prefix`. Neither `line` nor `prefix` may start with the
-   * other. If they overlapped, joining the queue could itself be a fenced write, which only the lock's holder may make.
+   * Identifies the lock whose fencing token is required for writes under `prefix`. A lock is a wait queue of keys, and
+   * `line` is their common prefix. Neither `line` nor `prefix` may start with the other. Otherwise a client could need
+   * the lock's token to add its own key to the queue.
    */
   readonly line: Bytes;
 }

@@ -1,9 +1,9 @@
 /**
  * Operations on leases. When a lease expires or is revoked, its keys are deleted.
  *
- * A lease's deadline is in cluster time (the timestamps of log entries), so it is the same on all nodes. Passing the
- * deadline does not remove the lease: the leader must commit a `leaseExpire`. A renewal that is applied before that
- * operation keeps the lease alive.
+ * A lease's deadline is in cluster time (the timestamps of log entries), so it is the same on all nodes. A lease
+ * outlives its deadline until the leader commits a `leaseExpire` operation for it. Until then, a renewal still keeps
+ * the lease alive.
  */
 import type { Caller } from './caller.ts';
 import type { Bytes, Revision } from './record.ts';

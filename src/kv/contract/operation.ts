@@ -49,8 +49,8 @@ export interface PutOperation extends Fenced {
   readonly type: 'put';
   readonly key: Bytes;
   /**
-   * If set, the put appends its revision to the key as 16 digits, like a sequential node in ZooKeeper. Such a put must
-   * not have conditions, because its key is always new.
+   * If set, the put appends its revision to the key as 16 digits, like a sequential node in ZooKeeper. The resulting
+   * key is always new, so such a put must not have conditions.
    */
   readonly ticket?: true;
   /** The new value, or `keep` to leave the current value unchanged. With `keep` the key must exist. */
@@ -284,9 +284,9 @@ export interface ScanResult {
 }
 
 /**
- * The result of a read at an earlier revision. A scan examines a limited number of keys per page, and many of these
- * keys may not have existed at that revision. So an empty page is not necessarily the last page, and a count may cover
- * only part of the range.
+ * The result of a read at an earlier revision. For each page, a scan examines a limited number of keys and skips those
+ * that did not exist at that revision. So more pages may follow an empty page, and a count may cover only part of the
+ * range.
  */
 export interface PastResult {
   readonly type: 'past';

@@ -14,8 +14,8 @@ export interface Request {
   readonly acknowledgedThrough: number;
   readonly caller: Caller;
   /**
-   * True if access rules restrict the client. The request then treats other clients' leases and sessions as
-   * nonexistent.
+   * True if access rules restrict the client. The state machine then hides other clients' leases and sessions from this
+   * request.
    * @default false
    */
   readonly isConfined?: boolean;

@@ -3,8 +3,9 @@
  * once, even if it appears in the log several times. Session operations themselves are not deduplicated. Repeating them
  * is harmless, except that a repeated `sessionOpen` creates a second session, which expires unused.
  *
- * A session belongs to the client identity that opened it. But all clients without a certificate or token count as one
- * owner (caller.ts). To protect its session, a client chooses a secret. A session therefore has two identifiers:
+ * A session belongs to the client identity that opened it. All clients without a certificate or token count as one
+ * owner (caller.ts), so they could use each other's sessions. To prevent that, a client chooses a secret when it opens
+ * a session. A session therefore has two identifiers:
  *
  *   number   public   the log position of its `sessionOpen`   shown by `sessionList`; the owner can close by number
  *   id       secret   number XOR secret                       used for everything else
@@ -28,7 +29,7 @@ export type SessionOperation =
    * sessions.
    */
   | { readonly type: 'sessionExpire'; readonly ids: readonly bigint[]; readonly term: number }
-  /** Asks for the outcome of a request and makes it final: a request that was not applied yet will never be applied. */
+  /** Asks whether a request was applied. If it was not, cancels it, so that the answer stays true. */
   | { readonly type: 'resolve'; readonly session: bigint; readonly sequence: number };
 
 /** The reply to a session operation. These operations create no revision, so `revision` is the store's current one. */

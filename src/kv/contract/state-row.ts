@@ -30,7 +30,7 @@ export interface TableRows {
   };
   readonly sessions: SessionRow | AnsweredRow;
   readonly fences: { readonly type: 'fence' } & OwnedFence;
-  /** The records as they were just before the oldest readable revision (`floor`). */
+  /** The starting point for replaying `history`: the records as they were just before the oldest readable revision. */
   readonly records: { readonly type: 'record'; readonly record: KvRecord };
   /**
    * All changes from the oldest readable revision on, in order. Replaying them on top of `records` rebuilds both the

@@ -81,7 +81,7 @@ export function hashCaller(caller: Caller): Lanes {
   return murmur;
 }
 
-/** Hashes fenced prefixes. */
+/** Hashes fences for the state digest. A fence makes writes under a key prefix require a fencing token. */
 export class FenceHasher {
   readonly #murmur = new Murmur128();
   readonly #caller = new DataView(new ArrayBuffer(LANES_BYTES));

@@ -105,8 +105,8 @@ export class Progress {
   }
 
   /**
-   * Returns and clears the work that `leave` deferred, such as a range delete; null if there is none. The caller must
-   * run that work before it reads or changes the state again.
+   * Returns and clears the deferred work of the last change, such as the deletions of a range delete; null if there is
+   * none. The caller must run that work before it reads or changes the state again.
    */
   takeRest(): Iterable<unknown> | null {
     const rest = this.#rest;
@@ -114,7 +114,9 @@ export class Progress {
     return rest;
   }
 
-  /** Starts a new revision within the current operation: the next change of a record increments the revision again. */
+  /**
+   * Makes the next change of a record create another revision, even if the current operation has already created one.
+   */
   beginChange(): void {
     this.#changed = false;
   }

@@ -28,8 +28,8 @@ export interface FencedOff {
 }
 
 /**
- * Minimum interval between two updates of `fencedOff`, the last refused write. Updates are rate-limited because each
- * one searches for the fence that refused the write.
+ * A node's status shows the last write that was refused for lack of a fencing token. This is the minimum interval
+ * between updates of that status, because each update searches the table of fences.
  */
 const FENCED_OFF_EVERY_MS = 1_000;
 
@@ -37,7 +37,10 @@ export class FenceTable {
   readonly digest = new SetDigest();
   readonly shares = new CallerShares(FENCES_MAX);
   readonly #rows = new Map<string, Row>();
-  /** The distinct lengths of the fenced prefixes, longest first. A lookup tries a key's prefix of each length. */
+  /**
+   * The distinct lengths of the fenced prefixes, longest first. To find the fences that match a key, `#over` cuts the
+   * key to each length and looks the result up.
+   */
   #lengths: readonly number[] = [];
   readonly #hasher = new FenceHasher();
   /** The last recorded write that lacked a fencing token; shown in the node's status. It is not replicated. */

@@ -29,8 +29,8 @@ export function barrierTo(state: FenceState, operation: WriteOperation): StepFai
   if (fence === undefined && state.tables.fences.size === 0) return null;
   const line = fence === undefined ? null : keyText(fence.line);
   if (fence !== undefined && !holds(state, fence)) return fenced(state, keyText(fence.line));
-  // If the tokens of several locks are missing, report the first lock in sort order. The reply must not depend on the
-  // order in which the fences were inserted, which can differ between nodes.
+  // A range delete may lack the fencing tokens of several locks. Sort the locks, so that every node reports the same
+  // one: the insertion order of the fences can differ between nodes.
   const [missing] = [...linesOver(state, operation)].filter((needed) => needed !== line).toSorted();
   if (missing === undefined) return null;
   const { start } = operation.type === 'delete' ? operation.target : { start: operation.key };

@@ -27,8 +27,8 @@ export class EventChains implements EventListener {
    */
   readonly #leadsTo: Uint32Array;
   /**
-   * Lets `next` find changes that are made while the snapshot is written. If `old` is a key's last event before
-   * `#boundary`, and `later` is the key's next event, then:
+   * Records the first change of each indexed key after the snapshot began, that is, from the event `#boundary` on. If
+   * `old` is a key's last event before `#boundary`, and `later` is the key's next event, then:
    *
    *   #then[old - #start] = later - #boundary + 1      or 0 if the key has not changed again
    */
@@ -54,7 +54,7 @@ export class EventChains implements EventListener {
         this.#leadsTo[at] = at;
         continue;
       }
-      // Append this event to the circular list of its key's events. It is now the last, so it links back to the first.
+      // Append this event to the circular list of its key's events. As the new last event, it links to the first one.
       this.#leadsTo[at] = this.#from(previous);
       this.#leadsTo[previous] = at;
     }

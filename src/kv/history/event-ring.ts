@@ -130,8 +130,9 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Returns the target of a new event's skip-list pointer. Searches back from `previous` for the same key's latest
-   * event whose skip-list level is at least `level`. Returns 0 if there is no such event, or if `level` is 0.
+   * Returns the event that a new event's skip-list pointer should point to. That is the key's latest event with a
+   * skip-list level of at least `level`; the search walks back from the event `previous`. Returns 0 if there is no such
+   * event, or if `level` is 0.
    */
   #lastAsFar(level: number, previous: EventNumber): EventNumber {
     if (level === 0) return 0;
@@ -147,8 +148,8 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Returns the number of the same key's previous event. A result below `front` (including 0) means that history has no
-   * such event.
+   * Returns the number of the same key's previous event. If history has no such event, the result is 0 or the number of
+   * a freed event; both are below `front`.
    */
   previous(number: EventNumber): EventNumber {
     return this.#earlier(number, PREVIOUS);
@@ -246,9 +247,9 @@ export class EventRing implements ValueOwners {
   }
 
   /**
-   * Removes the newest event during a rollback. The caller must first undo the event's change. That returns the saved
-   * old value to its record, so this method does not release the value. After the rollback, the caller must also reset
-   * the running hash `total`.
+   * Removes the newest event during a rollback. The caller must undo the event's change first, and must reset the
+   * running hash `total` after the rollback. The old value that the event saved stays allocated, because the restored
+   * record owns it again.
    */
   takeBack(): void {
     invariant(this.#front < this.#next, 'only what is there is taken back');

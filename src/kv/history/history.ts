@@ -78,9 +78,10 @@ export class History {
   }
 
   /**
-   * Returns the running hash of all events up to and including the oldest readable revision. `compact` saves this hash
-   * in `#totalAtFloor`, but the saved hash can be out of date: history may be compacted to the current revision plus
-   * one, and that revision's events are appended later. So the hash is read from the events, unless they were freed.
+   * Returns the running hash of all events up to and including the floor (the oldest readable revision). The hash is
+   * read from the last such event. The copy that `compact` saved in `#totalAtFloor` is used only if that event was
+   * freed. The copy can be stale: if the floor was set to the current revision plus one, that revision's events came
+   * later.
    */
   #throughFloor(): Lanes {
     const last = this.events.firstAfter(this.#floor) - 1;
@@ -95,8 +96,8 @@ export class History {
 
   /**
    * Lists the deleted keys in the range that a read of a past revision could still see. Returns at most `max` keys, in
-   * ascending order or, with `reverse`, in descending order. Keys whose deletion was already compacted are skipped.
-   * There may be a million of those, so the generator yields after each skipped key.
+   * ascending order or, with `reverse`, in descending order. Skips keys that were deleted at or before the oldest
+   * readable revision. There may be a million such keys, so the generator yields after skipping each one.
    */
   *goneKeys(range: TextRange, reverse: boolean, max: number): Generator<unknown, string[]> {
     const found: string[] = [];
@@ -152,8 +153,8 @@ export class History {
   }
 
   /**
-   * Keeps `cleanUp` from freeing the events numbered `from` and above, because a snapshot needs them. `letGo` and
-   * `release` lift the hold.
+   * Keeps `cleanUp` from freeing the events numbered `from` and above, because a snapshot needs them. Call `letGo` as
+   * the snapshot progresses, and `release` when it ends.
    */
   hold(from: EventNumber, listener: EventListener): void {
     invariant(this.#heldFrom === null, 'one snapshot is made at a time');

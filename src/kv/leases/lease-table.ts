@@ -41,7 +41,7 @@ export class LeaseTable {
   readonly shares = new CallerShares(LEASES_MAX);
   readonly #deadlines = new Deadlines();
   readonly #hasher = new LeaseHasher();
-  /** The lease that was removed last. It is kept because its keys are deleted afterwards, in steps. */
+  /** The most recently removed lease. Its keys are deleted after its removal, and `detach` still needs its key set. */
   #ending: Pick<Row, 'id' | 'keys'> = { id: NO_LEASE, keys: new Set() };
 
   get size(): number {
@@ -101,8 +101,8 @@ export class LeaseTable {
   }
 
   /**
-   * Returns leases whose deadline has passed, earliest first. `max` limits the number of leases plus the number of
-   * their keys. The first due lease is always returned, even if it exceeds `max`.
+   * Returns leases whose deadline has passed, earliest first. The returned leases and their keys together number at
+   * most `max`. The first due lease is always returned, even if it has too many keys.
    */
   due(clusterTimeMs: number, max: number): bigint[] {
     let weight = 0;

@@ -32,8 +32,8 @@ import { performTxn } from './txn.ts';
 import type { Steps } from '../entry/unfinished-entry.ts';
 
 /**
- * Reading this many bytes of values from disk counts as one step of applying an entry. The server runs about 2,000
- * steps per event-loop turn, so one turn copies at most 8 MiB plus one reply.
+ * Applying an entry is split into steps, and reading this many bytes of values from disk counts as one step. The server
+ * runs about 2,000 steps per event-loop turn. So one turn reads at most 8 MiB, plus the values of one reply.
  */
 const COPIED_BYTES_PER_STEP = 4_096;
 
@@ -144,16 +144,16 @@ function put(
 }
 
 /**
- * Reads a key's current record in order to check a write's conditions. Conditions do not need the value, which may be
- * on disk, so set `withValue` only if the reply must include the previous value.
+ * Reads a key's current record in order to check a write's conditions. Set `withValue` only if the reply must include
+ * the previous value. Conditions never use the value, and reading it may need a disk access.
  */
 function currentOf({ tables, wanted }: State, row: Row, key: Bytes, withValue: boolean): KvRecord {
   return tables.records.read(row, key, withValue ? wanted : 'nothing');
 }
 
 /**
- * Returns a `CONFLICT` failure that contains the key's current record. Many requests may fail on the same record, so
- * the record is read with `get`, which moves frequently read values from disk back into memory.
+ * Returns a `CONFLICT` failure that contains the key's current record. Many requests may conflict on the same key, so
+ * this uses `get` rather than `read`: only `get` moves frequently read values from disk back into memory.
  */
 function conflict(state: State, row: Row | undefined, key: Bytes): FailureReply {
   const current = row === undefined ? null : state.tables.records.get(row, key, state.wanted);

@@ -100,7 +100,7 @@ function* planOf(records: RecordTable, txn: TxnOperation): Generator<unknown, Pl
   return { branch, steps };
 }
 
-/** The callbacks and the size counter that `run` needs to execute a transaction's plan. */
+/** The callbacks and the reply size counter that `run` uses to execute the steps of a transaction. */
 interface Means {
   readonly revision: () => number;
   readonly perform: (step: Simple) => Steps<Done>;

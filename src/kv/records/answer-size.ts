@@ -12,7 +12,10 @@ import type {
   StepResult,
 } from '../contract/operation.ts';
 
-/** Maximum size of the records in one reply, in bytes. The same on every node, because it affects transactions. */
+/**
+ * Maximum size of the records in one reply, in bytes. A transaction fails if it exceeds this limit, so all nodes must
+ * use the same value.
+ */
 export const ANSWER_BYTES_MAX: number = 8 << 20;
 
 /** Bytes counted for a record's metadata (revisions, version and lease), in addition to its key and value. */

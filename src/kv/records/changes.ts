@@ -97,9 +97,9 @@ export class ChangeLog {
   }
 
   /**
-   * Returns the changes at the history positions `places`. Once `places` lists a change of a key, it must also list all
-   * later changes of that key before the position `boundary`. The reason is that the record after a change is read from
-   * the key's next change.
+   * Returns the changes at the history positions `places`, which must be ascending and below the position `boundary`.
+   * If `places` contains a change of a key, it must also contain that key's later changes below `boundary`. This is
+   * needed because a change stores only the old record; the new record is read from the key's next change.
    */
   read(places: readonly ChangePlace[], boundary: ChangePlace): Change[] {
     const laterOf = new Map<string, EventNumber>();
@@ -129,7 +129,7 @@ class KeyChange implements Change {
   readonly #history: History;
   /** The key's next event after this change; null if none existed when this object was created. */
   readonly #later: EventNumber | null;
-  /** Looks up the key's next history event when called, so it also finds an event that is newer than this object. */
+  /** Looks up the key's next history event. Used if `#later` is null, because the key may have changed since. */
   readonly #firstLater: () => EventNumber | null;
 
   constructor(

@@ -21,8 +21,8 @@ import type { Steps } from '../entry/unfinished-entry.ts';
 import type { ValueWanted } from '../rows/value-blocks.ts';
 
 /**
- * A scan at a past revision may examine this many keys per record that a page can hold. The scan must examine
- * more keys than it returns, because many keys may not have existed at that revision.
+ * A scan at a past revision examines at most `LOOKS_PER_RECORD * pageRecordsMax` keys per page. It must examine more
+ * keys than it returns, because it skips keys that did not exist at that revision.
  */
 const LOOKS_PER_RECORD = 4;
 

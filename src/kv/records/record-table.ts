@@ -127,8 +127,8 @@ export class RecordTable {
   }
 
   /**
-   * Returns the number of the key's last history event before the event numbered `boundary`. A result below
-   * `events.front` (including 0) means that history has no such event.
+   * Returns the number of the key's last history event before the event numbered `boundary`. If history has no such
+   * event, the result is 0 or the number of a freed event; both are below `events.front`.
    */
   lastEventBefore(boundary: EventNumber, text: string): EventNumber {
     const last = this.lastEvent(text);

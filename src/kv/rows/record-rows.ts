@@ -53,8 +53,8 @@ export class RecordRows implements ValueOwners {
   /** Numbers of the pages with a free row. */
   readonly #open: number[] = [];
   /**
-   * The page that was freed last, kept for reuse. Otherwise creating and deleting one key could allocate a page each
-   * time.
+   * The page that was freed last, kept for reuse. Without it, repeatedly creating and deleting one key could allocate
+   * and free a whole page each time.
    */
   #spare: Page | null = null;
 

@@ -47,9 +47,9 @@ export interface ValueStatus {
 }
 
 /**
- * How much of a record's value a reply needs: the bytes, only the length, or nothing. A node uses `length` if none of
- * its own clients waits for the reply, which saves reading the value from disk. The node cannot skip the length too,
- * because every node must reach the same decision on whether the reply exceeds the size limit.
+ * How much of a record's value a reply needs: the bytes, only the length, or nothing. A node uses `length` for a reply
+ * that it will neither send nor store, to avoid reading the value from disk. The length is still needed, because all
+ * nodes must agree on whether the reply exceeds the size limit.
  */
 export type ValueWanted = 'value' | 'length' | 'nothing';
 
@@ -57,25 +57,26 @@ const NOWHERE: ValuePlace = { block: NO_BLOCK, offset: 0 };
 const NOTHING: Bytes = new Uint8Array(0);
 const NOT_COLD: ColdBlock = -1;
 /**
- * The threshold for large values, as a fraction of the block size. A large value that does not fit in the current block
- * gets a block of its own. Otherwise the current block would often be closed while half empty.
+ * A value counts as large if it exceeds this fraction of the block size. If a large value does not fit in the block
+ * that is being filled, it gets a block of its own. Starting a new shared block instead would waste the rest of the old
+ * one.
  */
 const SHARED_PART = 1 / 4;
 /** If moving a block to disk fails for lack of space, retry after memory use has grown by this many blocks. */
 const BLOCKS_BETWEEN_TRIES = 64;
 /**
- * Avoids defragmenting a small store. Defragmentation (moving live values out of mostly empty blocks) starts only when
- * the wasted space exceeds the size of the live values by this many blocks.
+ * Defragmentation (moving live values out of mostly empty blocks) starts only when
+ * `wasted bytes > live bytes + BLOCKS_WASTED * blockBytes`. This margin avoids defragmenting a small store.
  */
 const BLOCKS_WASTED = 4;
 /**
- * Avoids repeating a useless search. After a search that found no value to move, defragmentation pauses until more
- * values have been released. Their size must add up to this fraction of the total size of all blocks.
+ * If defragmentation finds no value to move, it pauses to avoid repeating the useless search. It resumes once the
+ * values released since then add up to this fraction of the total size of all blocks.
  */
 const GONE_SINCE_IN_VAIN = 1 / 8;
 /**
- * Brings frequently read values back into memory. Of the single-key reads that go to disk, one in this many also moves
- * its value into memory.
+ * Every 8th single-key read from disk also moves its value back into memory. So frequently read values soon end up in
+ * memory.
  */
 const ASKED_TO_COME_BACK = 8;
 
@@ -176,8 +177,9 @@ export class ValueBlocks {
   }
 
   /**
-   * Moves the oldest blocks to disk while memory use exceeds the budget. Memory use can be far above the budget after
-   * the disk was full. To catch up gradually, each call stops once it has moved twice `addedBytes`.
+   * Moves the oldest blocks to disk while memory use exceeds the budget. `addedBytes` is the size of the block that was
+   * just allocated, and each call stops after moving twice that much. So a large excess, as after the disk was full, is
+   * written out gradually.
    */
   #makeRoom(addedBytes: number): void {
     const cold = this.#cold;

@@ -34,9 +34,9 @@ export interface ReplyFields extends Member {
 }
 
 /**
- * Limit for the number of sessions and replies that wait to be hashed. The limit is checked whenever the backlog has
- * doubled in length, after closed sessions and dropped replies are removed from it. A backlog above the limit is hashed
- * all at once, which takes a millisecond or two.
+ * If more than this many sessions and replies wait to be added to the digest, they are all hashed at once, which takes
+ * a millisecond or two. Closed sessions and dropped replies do not count. `#boundListed` checks this limit whenever the
+ * backlog has doubled in length.
  */
 const OPEN_MAX = 2_048;
 const OPEN_BYTES_MAX = 1 << 20;

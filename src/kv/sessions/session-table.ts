@@ -9,9 +9,9 @@
  *                            remain free for all sessions
  *   bytes of all sessions    256 MiB, plus those 26 KiB for each session: 510 MiB
  *
- * A full session refuses further requests before they are executed, except for its oldest unacknowledged request.
- * Replies are always stored whole, so a session may exceed its byte limit by two replies. The values in a reply are
- * copied, because a slice would keep its whole buffer in memory.
+ * A session that has reached its byte limit refuses new requests without executing them, but always admits its oldest
+ * unacknowledged request. So it may exceed the limit by two replies: the reply that crossed the limit, and the reply to
+ * that oldest request. The values in a reply are copied, because a slice would keep its whole buffer in memory.
  */
 import { CallerShares, type Share } from '../tables/caller-shares.ts';
 import type { Caller } from '../contract/caller.ts';
@@ -164,8 +164,8 @@ export class SessionTable {
     if (row === undefined) return false;
     this.captured.changes(row);
     for (const kept of row.answered.values()) this.#digest.forgotten(kept);
-    // Clear the map of replies explicitly. `EmptiedMaps` may still refer to the map, and would keep the replies in
-    // memory.
+    // Clear the map of replies so that they can be garbage collected. The map itself may outlive the session, because
+    // `#emptied` can still refer to it.
     row.answered.clear();
     this.#digest.closed(row);
     this.#countBytes(row, -row.bytes);
@@ -192,8 +192,8 @@ export class SessionTable {
     const row = this.#find(id);
     if (row === undefined || through <= row.acknowledgedThrough) return;
     this.captured.changes(row);
-    // Limit the loop to `unacknowledgedMax` iterations, even if `through` is far ahead. The session cannot have stored
-    // replies with higher sequence numbers.
+    // A session stores replies for at most `unacknowledgedMax` sequence numbers after the last acknowledged one. So the
+    // loop can stop there, even if `through` is far higher.
     const last = Math.min(through, row.acknowledgedThrough + this.#limits.unacknowledgedMax);
     for (let sequence = row.acknowledgedThrough + 1; sequence <= last; sequence += 1) {
       this.#forget(row, sequence);

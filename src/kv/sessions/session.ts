@@ -89,16 +89,16 @@ function open(state: SessionState, wantedMs: number, secret: bigint): Reply {
     sessions.numbered(made) !== null || sessions.find(made ^ secret) !== null || made === secret;
   const number = state.madeId(isTaken);
   const id = number ^ secret;
-  // Cap the time to live. This is only a safeguard: the leader refuses longer times before they enter the log.
+  // Cap the time to live. This is only a safeguard: the leader refuses a longer one before it enters the log.
   const ttlMs = Math.min(wantedMs, SESSION_TTL_MS_MAX);
   sessions.open({ id, number, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, caller: state.caller });
   return { type: 'sessionOpen', revision: state.revision, session: id };
 }
 
 /**
- * Closes a session, given its secret id or its public number. With the id, the caller only has to pass `isSameOwner`,
- * which treats all clients identified by IP address as one owner. With the number, which is no secret, the caller's
- * identity must equal the owner's exactly, so a client at another IP address cannot close the session.
+ * Closes a session, given its secret id or its public number. With the secret id, `isSameOwner` decides, so a client
+ * without credentials may close its session from a new IP address. Any client may know the public number, so closing by
+ * number requires exactly the identity that opened the session.
  */
 function close(state: SessionState, idOrNumber: bigint): Reply {
   const { sessions } = state.tables;
@@ -144,8 +144,8 @@ function resolve(state: SessionState, id: bigint, sequence: number): Reply {
   const answered = session.answered.get(sequence);
   if (answered === undefined) {
     // The request was not applied, so cancel it by storing a null reply. The session then refuses the request if it
-    // arrives later. Check only the limit on sequence numbers, not the byte limits: a null reply is small, and the
-    // client will soon acknowledge it.
+    // arrives later. The session's byte limits are ignored here, because a null reply is small and the client will soon
+    // acknowledge it. Only the limit on unacknowledged sequence numbers applies.
     if (!sessions.isWithin(id, sequence)) {
       return refuse(state, { code: 'TOO_MANY_UNACKNOWLEDGED', acknowledgedThrough });
     }

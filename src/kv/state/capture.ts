@@ -23,13 +23,13 @@ export interface StateCapture {
    * `costMax` limits the work per page (see `RowPage`). With the default, a page takes less than half a millisecond.
    */
   pages(costMax?: number): IterableIterator<readonly StateRow[]>;
-  /** Closes this view of the state. Always call it: an open view keeps its unread history from being freed. */
+  /** Closes this view. Always call it: until then, history events that `pages` has not reached cannot be freed. */
   release(): void;
 }
 
 /**
- * Number of steps of a partly applied log entry that `pages` runs between two yields. `pages` must finish such an entry
- * before it reads more snapshot rows. This many steps take about as long as producing one page of rows.
+ * A snapshot must read its rows between log entries, so `pages` first finishes any partly applied entry. It yields
+ * after this many steps of that entry, which take about as long as producing one page of rows.
  */
 const STEPS_PER_PAGE = 256;
 

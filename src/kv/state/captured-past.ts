@@ -2,8 +2,8 @@
  * Reads records and history as they were when a snapshot began, although both keep changing. It first yields the
  * records as they were just before the oldest readable revision, and then all history events from that revision on.
  *
- * The events that are not yielded yet are protected from being freed, so that every old record can be found. An event
- * that was yielded may be freed: later events never need the old record that it stores.
+ * History keeps each event until it has been yielded, because the snapshot may need the old record that the event
+ * stores. After that the event may be freed: the remaining rows are built only from later events and current records.
  *
  *   ── yielded ── │ ── not yet yielded ── │ ── appended after the snapshot began ──
  *   #start                                #boundary

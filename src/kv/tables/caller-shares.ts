@@ -1,7 +1,7 @@
 /**
  * Enforces quotas in a table that all callers (client identities) share, such as the table of leases. A caller may add
- * a row only while it has fewer rows than the table has free. If several callers take all they can at the same time,
- * the table is divided like this:
+ * a row only while it owns fewer rows than are still free in the table. If several callers take all they can at the
+ * same time, the table is divided like this:
  *
  *   callers     each gets     left free
  *   1           1/2           1/2
@@ -11,8 +11,8 @@
  * So one caller cannot fill the table, and a caller that arrives later still gets half of the free rows (Choudhury and
  * Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
  *
- * A caller with weight n may have n times as many rows as are free, so it gets as much as n callers together. The
- * weight is part of the request, because it must be the same on every node.
+ * A caller with quota weight n may own up to n times the number of free rows, so it gets as much as n callers together.
+ * Each request in the log carries its caller's weight, so that all nodes use the same weight.
  */
 import type { Caller } from '../contract/caller.ts';
 import type { Lanes } from '../digest/murmur128.ts';

@@ -14,8 +14,9 @@ import { RowPage } from './row-page.ts';
 
 export interface Capturable {
   /**
-   * Marks the row as already handled by the snapshot with this serial number, so that the snapshot skips the row. The
-   * number is set when a snapshot reads or copies the row, and when the row is created.
+   * The serial number of a snapshot that must skip this row when it iterates over the table. It is set when the
+   * snapshot has read or copied the row. A new row gets the number of the latest snapshot, which began before the row
+   * existed.
    */
   capture: number;
 }

@@ -14,8 +14,8 @@ interface Kept {
 }
 
 /**
- * Limit for the total number of slots in all nearly empty maps, about 8 MiB. It is enough for 256 maps that once held
- * 1,024 entries, or for 2,000 maps that once held 100.
+ * Limit for the total number of hash table slots that nearly empty `SequenceMap`s may keep for reuse; about 8 MiB. It
+ * is enough for 256 maps that once held 1,024 entries, or for 2,000 maps that once held 100.
  */
 const PLACES_MAX = 512 * 1024;
 

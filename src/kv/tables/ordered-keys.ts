@@ -19,8 +19,8 @@ import type { TextRange } from './key-text.ts';
 const CHUNK_KEYS_MAX = 512;
 
 /**
- * A cursor just before the key with index `at` in chunk `chunk`. The cursor after the last key has `chunk` equal to the
- * number of chunks and `at` 0.
+ * A position in the sorted key list: just before `chunks[chunk][at]`. The end of the list is
+ * `{ chunk: chunks.length, at: 0 }`.
  */
 interface Place {
   readonly chunk: number;

@@ -2,8 +2,8 @@
 import type { Bytes } from '../contract/operation.ts';
 
 /**
- * Default work limit for one page of a snapshot, as a number of rows examined (up to 2 µs each). Every 512 bytes of a
- * value count as one more row.
+ * Default number of rows that are examined to produce one page of a snapshot. A row takes up to 2 µs. Large values take
+ * longer, so every 512 bytes of a value count as one more row.
  */
 export const STEP_COST: number = 128;
 const VALUE_BYTES_PER_LOOK = 512;

@@ -1,9 +1,9 @@
 /**
  * A map for short-lived entries whose keys are increasing integers, such as sequence numbers.
  *
- * A built-in Map that is constantly filled and emptied allocates one hash table after another, and each old table
- * points to its successor. Once one table is in V8's old generation, all later tables and their content count as alive
- * until the next full collection. With a Map, the garbage collector copied a hundred times the live data, five times a
+ * A built-in Map is slow for this use. When it is constantly filled and emptied, V8 keeps replacing its hash table, and
+ * each old table points to its successor. Once one table reaches the old generation, it keeps all later tables alive
+ * until the next full collection. As a result, the garbage collector copied a hundred times the live data, five times a
  * second. This class reuses one table instead, and keeps at least half of its slots free:
  *
  *   slot     0     1     2     3     4     5     6     7        the slot is the key modulo the number of slots
@@ -17,8 +17,8 @@ const PLACES_MIN = 8;
 /** `EmptiedMaps` never shrinks a table below this number of slots (1 KiB). */
 const PLACES_KEPT = 64;
 /**
- * A map's table counts as oversized if it has more than this many slots per entry. The number is chosen so that the
- * slots of one entry take at most 256 bytes, the overhead that a session's quota counts for each stored reply.
+ * A map may be shrunk if its table has more than this many slots per entry. Sessions store their replies in these maps.
+ * 16 slots take 256 bytes, which is the overhead that a session's quota charges for each reply.
  */
 const PLACES_PER_ITEM_MAX = 16;
 const FREE = -1;
@@ -133,7 +133,7 @@ export class SequenceMap<T extends object> {
     this.#items[place] = item;
   }
 
-  /** Called when the map becomes empty. Halves the table if it stayed under 25 % full since it was last empty. */
+  /** Called when the map becomes empty. Halves the table if the peak use since the last call was under 25 %. */
   #rest(): void {
     const places = this.#numbers.length;
     if (places > PLACES_MIN && 4 * this.#sizeMax < places) this.#makePlaces(places / 2);
