@@ -28,8 +28,8 @@ export function versionOf(level: number): string {
 }
 
 /**
- * Returns text that says which Quorate release is needed for the feature level `level`; null if `level` is within the
- * supported range, `min` to `max`.
+ * Returns null if the feature level (format version) `level` is in the supported range, `min` to `max`. Otherwise
+ * returns a phrase for an error message that names the required release, such as "Quorate 0.3 or later".
  */
 export function versionFor(level: number, { min, max }: VersionRange): string | null {
   if (level > max) return `Quorate ${versionOf(level)} or later`;
@@ -44,8 +44,9 @@ export const CLIENT_SUBPROTOCOL = 'quorate.client.v1';
 export const PEER_SUBPROTOCOL = 'quorate.peer.v1';
 
 /**
- * Prefix of a pseudo-subprotocol that carries an access token. A client offers it in addition to CLIENT_SUBPROTOCOL,
- * and the node never selects it. The subprotocol list is the only WebSocket header that a web page can set.
+ * A client can send its access token as an extra WebSocket subprotocol name that starts with this prefix. This is
+ * needed because the subprotocol list is the only WebSocket header that a web page can set. The node reads the token,
+ * but always selects CLIENT_SUBPROTOCOL.
  */
 export const TOKEN_SUBPROTOCOL = 'quorate.token.';
 

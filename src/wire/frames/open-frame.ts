@@ -8,13 +8,13 @@ import type { Shape } from './shape.ts';
 import { WireReader } from './wire-reader.ts';
 
 /**
- * The largest frame, in bytes, whose messages are never copied before decoding. A decoded message points into its frame
- * and so keeps the frame in memory. Up to this size, that of one socket receive buffer, this is acceptable.
+ * Frames up to this size, in bytes, are decoded in place. A decoded message then points into its frame and keeps the
+ * whole frame in memory. That is acceptable for a frame no larger than one socket receive buffer.
  */
 const SHARED_BYTES = 64 * 1024;
 /**
- * A message is copied out of a large frame if the frame is more than this many times as large as the message. The copy
- * keeps a small message from retaining the whole frame.
+ * If a message takes less than `1 / SHARE_KEPT` of a large frame, it is copied before decoding. Otherwise the decoded
+ * message would point into the frame and keep all of it in memory.
  */
 const SHARE_KEPT = 4;
 

@@ -120,8 +120,8 @@ export function list<T>(shape: Shape<T>, readMax = Infinity): Shape<readonly T[]
 }
 
 /**
- * Returns the schema of a list that usually has one item. A single item is sent bare, without the enclosing list. So
- * the items themselves must not be encoded as lists.
+ * Returns the schema of a list that usually has one item. A single item is sent without the enclosing list. `shape`
+ * must not encode an item as a list, or the decoder would mistake a single item for several.
  */
 export function oneOrMore<T>(shape: Shape<T>): Shape<readonly T[]> {
   const several = list(shape);

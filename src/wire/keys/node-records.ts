@@ -6,8 +6,8 @@ export const DRILLS_PREFIX = '~drill/';
 export const FAILOVERS_PREFIX = '~failover/';
 export const BACKUPS_PREFIX = '~backup/';
 /**
- * Upper bound for the number of records that nodes themselves write to the store. They keep records of up to 100
- * failovers, 100 drills (deliberate leader failures) and the last backup.
+ * Upper bound for the number of records that nodes themselves write to the store: one for the last backup, up to 100
+ * for failovers, and up to 100 for drills (deliberate leader failures).
  */
 export const NODE_RECORDS_MAX = 256;
 export const NODE_RECORDS: readonly string[] = [BACKUPS_PREFIX, DRILLS_PREFIX, FAILOVERS_PREFIX];

@@ -63,8 +63,8 @@ const CONFINED = 0x8000_0000;
 export const ANY_SIZE = { keyBytesMax: Number.MAX_SAFE_INTEGER, valueBytesMax: Number.MAX_SAFE_INTEGER };
 
 /**
- * Returns an upper bound for the bytes that the request adds to a log entry. It is only a bound because it counts the
- * client's name for every request, whereas an entry stores each name once.
+ * Returns an upper bound for the bytes that the request adds to a log entry. The result includes the client's name,
+ * although the entry stores that name only once for all requests of the client.
  */
 export function requestBytes({ caller, operation }: EncodedRequest): number {
   return CALLER_HEADER_BYTES + caller.length + REQUEST_HEADER_BYTES + operation.length;

@@ -161,9 +161,9 @@ export function openClientFrame(
 }
 
 /**
- * Typical encoded size of one transaction item (a comparison or a step), in bytes. A message's size divided by this
- * number estimates its item count. `TXN_ITEM_COST` is the cost of decoding and checking one item, where decoding one
- * MessagePack list element costs 1.
+ * Constants for estimating the cost of decoding a transaction from its size. `TXN_ITEM_BYTES` is the typical encoded
+ * size of one comparison or step. `TXN_ITEM_COST` is the time to decode and check one of them, in units of the time to
+ * decode one MessagePack list element.
  */
 const TXN_ITEM_BYTES = 16;
 const TXN_ITEM_COST = 6;

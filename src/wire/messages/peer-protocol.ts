@@ -71,8 +71,8 @@ export type PeerMessage =
    */
   | { readonly type: 'durableWrites'; readonly writes: number }
   /**
-   * Notifies the receiver that it has lost data. `writes` is the count of durable writes that the receiver reported
-   * earlier; its latest report was lower.
+   * Tells a peer that it has lost data: its latest `durableWrites` message reported a lower count of disk writes than
+   * an earlier one. `writes` is the earlier, higher count.
    */
   | { readonly type: 'rememberedWrites'; readonly writes: number }
   /**
@@ -81,8 +81,9 @@ export type PeerMessage =
    */
   | { readonly type: 'youForgot' }
   /**
-   * The hash of the sender's state after applying the log entry `at`, for detecting divergence. `at` is the first entry
-   * whose timestamp falls in a new second. The receiver ignores the hash if `format` differs from its own.
+   * The hash of the sender's state after it applied the log entry `at`, for detecting divergence. All nodes hash at the
+   * same entries: the first one in each second, by the entries' timestamps. The receiver ignores the message if it uses
+   * a different hash `format`.
    */
   | { readonly type: 'stateDigest'; readonly format: number; readonly at: Position; readonly digest: string }
   /** Reports whether the sender is short of disk space or memory. Repeated for as long as the shortage lasts. */
@@ -111,7 +112,9 @@ export interface PlaceWanted {
   readonly address: string;
   /** A log index at which the node was known to be a member; null if it has never been a member. */
   readonly memberSince: LogIndex | null;
-  /** The incarnation (random id) of the lost data directory that the node's new directory replaces; null if unknown. */
+  /**
+   * If the node has lost its previous data directory: the random id (incarnation) of that directory; null if unknown.
+   */
   readonly replaces: string | null;
   /** The range of feature levels (versions of the peer protocol and data formats) that the node supports. */
   readonly levelMin: number;
@@ -135,7 +138,7 @@ export interface PeerHello {
   readonly expects: string;
   /** The address at which the sender accepts clients, as `host:port`. */
   readonly client: string;
-  /** The sender's values, as text, of those settings that should be equal on all nodes. */
+  /** The settings that should be equal on all nodes, with the sender's value for each as text. */
   readonly settings: Readonly<Record<string, string>>;
 }
 

@@ -47,7 +47,10 @@ const ANY_SIZE = { keyBytesMax: Infinity, valueBytesMax: Infinity };
 
 const SENTENCE_LENGTH_MAX = 4_096;
 
-/** Free text, such as an error message. The sender truncates it, because a receiver disconnects if text is too long. */
+/**
+ * Free text, such as an error message. The encoder truncates it, because the receiver would reject longer text and
+ * close the connection.
+ */
 export const sentence: Shape<string> = {
   ...text(SENTENCE_LENGTH_MAX),
   toWire: (value) => value.slice(0, SENTENCE_LENGTH_MAX),
@@ -120,8 +123,8 @@ export const kvRecord: Shape<KvRecord> = record<KvRecord>({
 });
 
 /**
- * The keys of a get. Decoding stops at one key over the limit, which is enough for the node to see that the list is too
- * long.
+ * The keys of a get. The decoder keeps at most one key more than the limit and skips the rest. That extra key lets the
+ * node detect and refuse an overlong list.
  */
 const keys = list(bytes, KEYS_IN_READ_MAX + 1);
 const get = { tag: 1, fields: { keys } };
@@ -164,9 +167,9 @@ const untransacted = variants<Exclude<AnyQuery, ReadTxn>>({
 });
 
 /**
- * Returns the schema of a query. A read-only transaction is sent as bytes in the format of write transactions, and
- * `readTxn` decodes it. So transactions need only one codec, and their nesting does not count towards the frame's depth
- * limit.
+ * Returns the schema of a query. A read-only transaction is sent as a byte string in the same binary format as a write
+ * transaction, and `readTxn` decodes it. This way one codec serves both kinds of transaction. Also, nested transactions
+ * do not count towards the frame's limit on MessagePack nesting.
  */
 export function queryShape(readTxn: (encoded: Uint8Array) => ReadTxn): Shape<AnyQuery> {
   return {
@@ -209,7 +212,10 @@ const failure = union<'code', Failure>('code', {
   TOO_MANY_SESSIONS: { tag: 18, fields: quota },
 });
 
-/** Part of both `stepResults` and `reply`, so a new tag must be unused in both. */
+/**
+ * The schemas of replies to writes. The unions `stepResults` and `reply` both include them, so a new entry needs a tag
+ * that neither union uses yet.
+ */
 const writeReplies = {
   put: { tag: 1, fields: { revision: count, previous: nullable(kvRecord) } },
   delete: { tag: 2, fields: { revision: count, deleted: count, previous: list(kvRecord) } },

@@ -192,8 +192,8 @@ export function decodeOperation(bytes: Uint8Array, limits: OperationLimits): Dec
 }
 
 /**
- * Decodes one operation, which must consume all of the reader's bytes. For a step of a transaction, `outer` counts the
- * transaction's items and nesting depth, to enforce their limits.
+ * Decodes one operation, which must fill the rest of the reader's input. `outer` is passed if the operation is a step
+ * of a transaction. It enforces the limits on that transaction's size and nesting depth.
  */
 export function readOperation(
   reader: ByteReader,

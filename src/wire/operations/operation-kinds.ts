@@ -40,7 +40,7 @@ const TRAITS: Readonly<Record<Exclude<Operation, BareOperation>['type'], Traits>
   txn: { isDeferrable: true },
 };
 
-/** Returns the kind numbers of the operations that have `trait`. Lease, session and fence operations have no traits. */
+/** Returns the numeric codes (`KIND`) of the operation types for which `trait` is set in `TRAITS`. */
 export function kindsWith(trait: keyof Traits): ReadonlySet<number | undefined> {
   const numbers: Readonly<Record<string, number>> = KIND;
   return new Set(Object.entries(TRAITS).flatMap(([type, traits]) => (traits[trait] ? [numbers[type]] : [])));

@@ -158,10 +158,10 @@ function writesOfStep(step: TxnStep, at: string): Writes {
 }
 
 /**
- * A placeholder for the revision that a put with the `ticket` flag appends to its key. The real revision is not known
- * until the put is applied. The placeholder is above 0xff, so a key that ends with it never equals an ordinary key.
- * That key still lies in any range that covers all keys with the put's prefix. The state machine later checks the real
- * key for duplicate writes.
+ * A put with the `ticket` flag appends its revision to its key, but that revision is unknown until the put is applied.
+ * The check for duplicate writes appends this character instead. It is not a byte value, so the result differs from
+ * every ordinary key, but still falls within a range delete of the put's prefix. The state machine checks the real key
+ * later.
  */
 const SOME_TICKET = '\u0100';
 
@@ -181,9 +181,9 @@ function isIn(key: string, { start, end }: TextRange): boolean {
 }
 
 /**
- * Converts a key to a string with one character per byte, so that keys compare by value and in byte order.
- * `String.fromCharCode` is applied to the whole array, because a loop takes twenty times as long. Its argument
- * list needs eight bytes for each byte of the key, so long keys are converted by `Buffer` where that exists.
+ * Converts a key to a string with one character per byte, so that keys compare by value and in byte order. All bytes
+ * are passed to one call of `String.fromCharCode`, which is twenty times as fast as a loop. That call needs eight bytes
+ * of memory per argument, so long keys use Node's `Buffer` instead if it is available.
  */
 export function textOf(key: Bytes): string {
   if (key.length > 256 && typeof Buffer !== 'undefined') return Buffer.from(key).toString('latin1');

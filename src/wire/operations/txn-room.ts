@@ -2,10 +2,10 @@ import { type Refused, refuse } from './decoded.ts';
 import { TXN_DEPTH_MAX, TXN_OPERATIONS_MAX } from './txn-check.ts';
 
 /**
- * The decoder gives up on a transaction that has more than this many comparisons, steps and keys in total. Without this
- * limit, a frame could hold half a million items and block a node for 0.2 s. The limit is well above
- * `TXN_OPERATIONS_MAX`, so that a slightly oversized transaction is still decoded and the error can report its actual
- * size.
+ * The decoder rejects a transaction that has more than this many comparisons, steps and keys in total. Otherwise a
+ * frame with half a million of them could block a node for 0.2 s. The actual size limit, `TXN_OPERATIONS_MAX`, is
+ * checked after decoding. This limit is higher, so that the error for a slightly oversized transaction can report its
+ * exact size.
  */
 export const TXN_ITEMS_READ_MAX: number = 8 * TXN_OPERATIONS_MAX;
 

@@ -9,9 +9,9 @@
  *
  * Renewals have an in-flight limit of their own, as large as the limit for all other requests (`keepsAlive`).
  *
- * A write in the table's second row, such as a delete, overtakes other clients' puts. There are two exceptions: the
- * write deletes many keys, or it came through the same follower as those puts. It never overtakes earlier writes of its
- * own client: if a program puts a key and then deletes it without waiting in between, the key must end up deleted.
+ * A write in the table's second row, such as a delete, is processed before other clients' waiting puts. It keeps its
+ * place in the queue if it deletes many keys, or if the same follower forwarded both it and those puts. The writes of
+ * one client always stay in order: a put followed by a delete of the same key must leave the key deleted.
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
 import { kindOf } from './acknowledged-operation.ts';

@@ -3,8 +3,9 @@
  * rows are written directly into the chunk. One buffer is reused for all chunks, because allocating memory costs more
  * than filling it.
  *
- * The buffer is longer than a chunk, so that the fields before a row's value always fit. `next` moves any overflow to
- * the start of the buffer, and continues with the rest of the value:
+ * The buffer has an overflow area after the chunk, so a row's fields can be written without checking for the end of the
+ * chunk. Only the row's value is cut off there. `next` moves the overflow to the start of the buffer, and then appends
+ * the rest of the value:
  *
  *   ├──────────────── chunk ────────────────┤── overflow ──┤
  */
