@@ -86,8 +86,8 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
 }
 
 /**
- * Opens or creates the directory. If unusable data was moved to the subfolder `lost/`, the parameter `lost` says why.
- * That reason is recorded in the new identity file.
+ * Opens or creates the data directory. If it replaces an unusable directory, the parameter `lost` says why the old data
+ * was unusable, and the new identity file records that reason.
  */
 async function openPlace(
   place: Place,
@@ -109,8 +109,8 @@ async function openPlace(
     const found = await readIdentity(place, options.nodeId, options.levels);
     const replaces = kind === 'unfinished renewal' ? await replacedIn(place, lost) : null;
     const identity = found ?? (await makeIdentity(place, options.nodeId, options.randomBytes, replaces));
-    // Delete a leftover `lost/` subfolder, which holds unusable old data. It is normally deleted when the node rejoins
-    // its cluster, but a crash may have prevented that.
+    // The subfolder `lost/` holds unusable old data, which the node deletes when it rejoins its cluster. If the node
+    // has rejoined and `lost/` still exists, a crash interrupted that step, so delete the subfolder now.
     if (identity.genesis !== null && names?.includes(LOST_FOLDER) === true) await place.removeAside();
     const remembered = await place.files.read(REMEMBERED_FILE);
     return new DataDirectory({
@@ -136,8 +136,8 @@ interface Parts {
   readonly options: DataDirectoryOptions;
   readonly warnings: readonly string[];
   /**
-   * Whether the directory had snapshots when its files were listed. The listing was made before the directory was
-   * locked, so it may be outdated.
+   * Whether the data directory had snapshots just before this process locked it. The value may be outdated, because
+   * another process could change the directory until the lock was taken.
    */
   readonly hadSnapshots: boolean;
 }
@@ -173,8 +173,8 @@ export class DataDirectory {
   }
 
   /**
-   * How many durable writes each peer had reported, as read from disk when the directory was opened. The counts reveal
-   * a peer whose disk was rolled back. Empty after `renew`.
+   * The number of durable writes that each peer last reported, as read from disk at startup. A peer that now reports a
+   * lower number has had its disk rolled back. Empty after `renew` has replaced the data directory.
    */
   get remembered(): RememberedWrites {
     return this.#remembered;
@@ -214,8 +214,10 @@ export class DataDirectory {
 
   /**
    * Records that this node has joined the cluster. `membership` must be committed and must contain this node's current
-   * member id. Also deletes any unusable old data in `lost/`, because the commit proves that a majority of the cluster
-   * has everything that was acknowledged.
+   * member id.
+   *
+   * Also deletes the subfolder `lost/`, which holds this node's unusable old data. That data is no longer needed: a
+   * majority has committed `membership`, so that majority also has all earlier committed entries.
    */
   async takePlace(genesis: Genesis, membership: MembershipAt): Promise<void> {
     const memberSince = membership.index;
@@ -250,16 +252,16 @@ export class DataDirectory {
   }
 
   /**
-   * Marks this node's snapshots as unusable, because its state differs from the state of a majority of nodes. The mark
-   * survives restarts until `trust` clears it.
+   * Marks this node's snapshots as unusable. Called when this node's state machine has diverged from that of the
+   * majority. The mark is stored on disk until `trust` clears it.
    */
   async distrust(reason: string): Promise<void> {
     await this.#save({ distrusted: reason });
   }
 
   /**
-   * Makes this node's snapshots usable again after `distrust` marked them as wrong. Deletes all snapshots except
-   * `snapshot`, which must come from a node with the correct state. The log must be closed.
+   * Clears the mark with which `distrust` declared this node's snapshots unusable. First deletes all snapshots except
+   * `snapshot`, which must come from a node with the correct state. The caller must close the log before this call.
    */
   async trust(snapshot: SnapshotManifest): Promise<void> {
     await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));

@@ -4,8 +4,8 @@ import type { EngineBatch, EngineRecord, KeyValueEngine } from '../contract/inte
 import type { ReadDatabase } from '../level-files/read-database.ts';
 
 /**
- * Number of records that `page` reads at a time. Records beyond the caller's byte limit are discarded and read again
- * for the next page. That waste is acceptable in an offline tool.
+ * Number of records that `page` reads at a time. If they exceed the caller's byte limit, `page` discards the surplus
+ * and the next call reads it again. That waste is acceptable, because only offline tools use this class.
  */
 const PAGE_RECORDS = 128;
 

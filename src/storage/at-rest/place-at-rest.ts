@@ -42,8 +42,8 @@ export class PlaceAtRest implements Place, AsyncDisposable {
   }
 
   /**
-   * Always reports that the log has records, without looking. This makes the caller refuse a directory without an
-   * identity file as damaged, instead of treating it as a new, empty directory.
+   * Always reports that the log has records, even if it is empty. If the directory's identity file is missing, the
+   * caller then reports damage instead of treating the directory as new.
    */
   inspectLog(): Promise<LogFolder> {
     return Promise.resolve({ kind: 'records' });

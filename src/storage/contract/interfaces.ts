@@ -15,16 +15,16 @@ export interface KeyValueEngine {
   /** Writes one atomic batch, which is durable when `done` is called without an error. Calls must not overlap. */
   write(batch: EngineBatch, done: (error: Error | null) => void): void;
   /**
-   * Returns the values in [gte, lte] in key order, at most `limit`. Rejects with IO_FAILED, or with CORRUPT for damaged
-   * data.
+   * Returns up to `limit` records with keys in [gte, lte], in key order (descending if `reverse` is set). Rejects with
+   * IO_FAILED, or with CORRUPT for damaged data.
    */
   range(gte: Uint8Array, lte: Uint8Array, limit: number, reverse: boolean): Promise<readonly EngineRecord[]>;
   /**
-   * Returns the first values in [gte, lte] in key order, up to `bytesMax`, and at least one if there is any. Rejects
-   * like `range`.
+   * Returns the first records with keys in [gte, lte], in key order, up to about `bytesMax` bytes. Returns at least one
+   * record unless the range is empty. Rejects with IO_FAILED or CORRUPT.
    */
   page(gte: Uint8Array, lte: Uint8Array, bytesMax: number): Promise<readonly EngineRecord[]>;
-  /** Returns only keys, in order, at most `limit`. Rejects like `range`. */
+  /** Returns up to `limit` keys in [gte, lte], in order, without their values. Rejects with IO_FAILED or CORRUPT. */
   keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]>;
   /**
    * Frees the disk space of deleted records in [gte, lte] in the background. A disk failure during this work is
@@ -109,14 +109,17 @@ export interface OpenEngineOptions {
    */
   readonly createIfMissing: boolean;
   /**
-   * Receives a warning about damage that lost no data, such as a damaged Bloom filter. With this callback the log opens
-   * despite such damage; without it, opening fails. Pass the callback only in a single-node cluster. A node with peers
-   * should instead give up the damaged log and fetch an intact copy.
+   * Receives a warning about harmless damage, such as a damaged Bloom filter. If this callback is absent, such damage
+   * makes opening the log fail. Pass it only in a single-node cluster: a node with peers should discard the damaged log
+   * and fetch an intact copy from them.
    */
   readonly damaged?: (message: string) => void;
 }
 
-/** Where the next background check of the log continues. Invalid once the log was truncated or compacted. */
+/**
+ * The position at which the background verification of the log continues. If the log is truncated or compacted, the
+ * position becomes invalid and the verification starts over.
+ */
 export interface CheckPlace {
   readonly after: ChainPoint;
   readonly shape: number;
@@ -138,7 +141,10 @@ export interface LogStore {
   readonly clusterTimeMs: number;
   /** The last index that was compacted; the log on disk begins after it. */
   readonly baseIndex: LogIndex;
-  /** Number of durable writes since the directory was created. A decrease across a restart means that data was lost. */
+  /**
+   * The number of durable writes since the data directory was created. If this number is lower after a restart than
+   * before, the disk has lost data.
+   */
   readonly writes: number;
   /**
    * Starts a write. The caller must wait for `done` before it starts another write. After an error the log accepts no
@@ -146,9 +152,10 @@ export interface LogStore {
    */
   write(write: Write, done: (error: Error | null) => void): void;
   /**
-   * Allows the log to remove the entries up to `through`, which must be committed. The removal is gradual, so that no
-   * write is delayed for long: each later write also deletes a few blocks of entries. An idle log issues extra writes
-   * for this purpose. After each durable removal, `gone` is called with the last removed index.
+   * Allows the log to remove the entries up to `through`, which must be committed. The log removes them gradually, so
+   * that no write is delayed for long: each later write also deletes a few blocks of entries. If no writes arrive, the
+   * log deletes the blocks in writes of its own. After each durable deletion, it calls `gone` with the last removed
+   * index.
    */
   compact(through: LogIndex, gone: (base: LogIndex) => void): void;
   /**

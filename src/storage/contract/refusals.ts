@@ -63,8 +63,8 @@ export function wrongNode(path: string, owner: string, asked: string): QuorateEr
 }
 
 /**
- * Returns the error for a failed write of a file that the node can run without, such as a new snapshot. A full disk
- * gives NO_SPACE, since no existing data is lost and the write can be retried. Other causes give IO_FAILED.
+ * Returns the error for a failed write of a nonessential file, such as a new snapshot. If the disk is full, the code is
+ * NO_SPACE: existing data is intact, and the caller may retry. Otherwise the code is IO_FAILED.
  */
 export function superfluousFailed(what: string, cause: Error): QuorateError {
   const code = 'code' in cause ? cause.code : undefined;
@@ -73,8 +73,8 @@ export function superfluousFailed(what: string, cause: Error): QuorateError {
 }
 
 /**
- * Wraps a disk error as IO_FAILED. After a failed write the node must stop, because LevelDB may acknowledge later
- * writes and then lose them (docs/storage.md).
+ * Wraps a disk error as IO_FAILED. The node must stop after a failed write. If it continued, LevelDB could report later
+ * writes as durable and still lose them (docs/storage.md).
  */
 export function ioFailed(what: string, cause: Error): QuorateError {
   if (QuorateError.is(cause)) return cause;

@@ -23,7 +23,10 @@ export interface Identity {
   readonly genesis: Genesis | null;
   /** The log index of the committed membership with which this node joined the cluster; 0 for a founding member. */
   readonly memberSince: LogIndex;
-  /** The unusable directory that this directory replaces. Null if there is none, or once the node has rejoined. */
+  /**
+   * Describes this node's previous data directory, if that was discarded as unusable. Reset to null when the node has
+   * rejoined its cluster.
+   */
   readonly replaces: Replaced | null;
   /**
    * Normally null. If this node's state was found to differ from the majority's state, this field holds the reason, and

@@ -17,8 +17,8 @@ export function encodeRemembered(remembered: RememberedWrites): Uint8Array {
 }
 
 /**
- * Decodes the stored write counts. Returns no counts if the file is damaged or of another version: the counts only
- * detect faults of other nodes, so losing them must not keep this node from starting.
+ * Decodes the number of durable writes that each peer has reported. Returns an empty object if the file is damaged or
+ * has another format version. This node can start without the numbers, because they only detect faults of peers.
  */
 export function decodeRemembered(record: Uint8Array): RememberedWrites {
   if (sealState(record, REMEMBERED_VERSION).kind !== 'sound') return {};

@@ -19,8 +19,9 @@ import { decodeIdentity, IDENTITY_FILE, type Identity, type Replaced } from './i
 import type { Place } from '../contract/interfaces.ts';
 
 /**
- * Whether the error means that data is permanently lost. Disk errors, lock conflicts and missing permissions do not
- * count, because the data may be intact. Nor does an unsupported format, which another version of Quorate can read.
+ * Whether the error means that data is permanently lost. Returns false for disk errors, lock conflicts and missing
+ * permissions, because the data may be intact. Also returns false for an unsupported format, because another version of
+ * Quorate can read the data.
  */
 export function isLoss(error: unknown): error is QuorateError {
   return QuorateError.is(error) && (error.code === 'RECOVERING' || error.code === 'CORRUPT');
@@ -33,8 +34,8 @@ export function isLoss(error: unknown): error is QuorateError {
 export function hasOthers(identity: Identity | null, hasPeers: boolean): boolean {
   if (identity === null || identity.genesis === null) return hasPeers;
   const founders = identity.genesis.voters.map(({ id, incarnation }) => memberId(id, incarnation));
-  // Check for any voter other than this node. Requiring two voters would be wrong if this node is a learner, which can
-  // fetch the data from the cluster's only voter.
+  // One voter other than this node is enough. This node may be a learner in a cluster with a single voter, and can then
+  // fetch the data from that voter.
   const self = memberId(identity.nodeId, identity.incarnation);
   return (identity.membership?.membership.voters ?? founders).some((id) => id !== self);
 }

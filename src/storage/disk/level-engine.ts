@@ -16,12 +16,16 @@ declare module 'level' {
 type Database = Level<Uint8Array, Uint8Array>;
 
 /**
- * Read-ahead buffer of an iterator, in bytes. With the default of 16 KiB, each large record would be a separate read.
+ * The read-ahead buffer size of a LevelDB iterator, in bytes. With the default of 16 KiB, the iterator would need a
+ * separate read for each large record.
  */
 const SCAN_BYTES = 1024 * 1024;
 /** Greater than every key of the log. */
 const BEHIND_ALL = new Uint8Array(16).fill(0xff);
-/** Maximum number of records per page. For small records the count, not the size, determines the cost of a read. */
+/**
+ * The maximum number of records that one call of `page` returns. A byte limit alone is not enough, because the time to
+ * read small records depends on their number.
+ */
 const PAGE_RECORDS = 1_000;
 
 /** Opens and locks the LevelDB database in the existing folder `location`. Rejects with DATA_LOCKED if it is in use. */
@@ -85,11 +89,12 @@ export class LevelEngine implements KeyValueEngine {
       const records = await iterator.nextv(PAGE_RECORDS);
       // Seek only if the database has records: LevelDB aborts the process on a seek in an empty database.
       if (records.length > 0) {
-        // Move the iterator past the last key, so that it frees the records it just read. Otherwise even a closed
-        // iterator keeps them in native memory until it is garbage collected. V8 does not count that memory, so a
-        // restart would hold the whole log in memory.
+        // Seek past the last key, which makes the iterator free the records that it just read. Otherwise they stay in
+        // native memory until the iterator is garbage collected, even after it is closed. V8 is unaware of that memory
+        // and collects late, so reading the log at startup would keep the whole log in memory.
         iterator.seek(BEHIND_ALL);
-        // Ignore errors of this extra read: damage at the end of the log is no reason to refuse this page.
+        // This read only serves to free the iterator's memory. Ignore its errors, because the requested records were
+        // already read successfully.
         await iterator.nextv(1).catch(() => []);
       }
       return records.map(recordOf);
@@ -125,9 +130,9 @@ export class LevelEngine implements KeyValueEngine {
   }
 
   /**
-   * Returns a DATA_LOCKED error if the lock file was removed; otherwise null. Without the lock file, another process
-   * could open the database and miss the batches that this process writes afterwards. So this check runs after each
-   * sync, and such batches are never acknowledged. The check is one fstat of about 2 µs, without disk access.
+   * Returns a DATA_LOCKED error if LevelDB's lock file was removed; otherwise null. Once the file is gone, a second
+   * process can open the database, and would not see this process's later writes. `write` therefore calls this method
+   * after each sync, and reports the write as failed. The check is one fstat of about 2 µs.
    */
   #lockLost(): Error | null {
     if (fstatSync(this.#lockFile).nlink > 0) return null;
@@ -151,8 +156,9 @@ async function writeSynced(database: Database, { deletes, puts }: EngineBatch): 
 }
 
 /**
- * Converts a failure to open LevelDB into DATA_LOCKED, IO_FAILED or CORRUPT. LevelDB also reports a missing file as an
- * "IO error", but the caller has already checked for missing files. So an "IO error" here is a disk failure.
+ * Converts a failure to open LevelDB into DATA_LOCKED, IO_FAILED or CORRUPT. LevelDB reports "IO error" both for a disk
+ * failure and for a missing file. This function assumes a disk failure, because the caller has already checked that all
+ * files exist.
  */
 function openingError(location: string, error: unknown): Error {
   const { code, cause } = told(error);

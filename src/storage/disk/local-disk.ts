@@ -69,8 +69,8 @@ class LocalPlace implements Place {
     }
     if (options.createIfMissing) await makeFolder(this.#log);
     else await this.#findDamage(options.damaged);
-    // An I/O error in this call is reported as a failing or full disk, not as a damaged log. That is correct because
-    // `#findDamage` has already verified the files of an existing database.
+    // `openLevelEngine` treats any I/O error as a failing or full disk. Missing or damaged files cannot be the cause,
+    // because `#findDamage` has already verified the files of an existing database.
     const engine = await openLevelEngine(this.#log, options);
     // Sync the folder, because LevelDB does not sync it after writing its CURRENT file.
     await syncFolder(this.#log);
@@ -79,8 +79,8 @@ class LocalPlace implements Place {
 
   async #findDamage(damaged: OpenEngineOptions['damaged']): Promise<void> {
     if ((await this.#findFlaw()) === null) return;
-    // Check again while holding the lock. The files may only have looked damaged because a running node was changing
-    // them.
+    // The first search for damage ran without the directory's lock, so a running node may have been changing the files.
+    // Take the lock and search again.
     const unlock = await takeLock(this.#log, this.path);
     try {
       const flaw = await this.#findFlaw();
@@ -152,7 +152,8 @@ async function makeFolder(folder: string): Promise<void> {
     });
   }
   await syncFolder(path.dirname(folder)).catch(() => {
-    // Ignore a parent that cannot be opened for syncing; its file system will persist the new name on its own.
+    // Ignore a failure to sync the parent folder, which this user may be unable to open. The file system will
+    // eventually persist the new folder anyway.
   });
 }
 

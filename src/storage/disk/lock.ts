@@ -40,7 +40,10 @@ export async function takeLock(log: string, scratch?: string): Promise<() => Pro
   });
 }
 
-/** Returns the error for a user who lacks write access to the lock file, and so cannot check for a running node. */
+/**
+ * Returns the error for a user who has no write access to the lock file. Without taking the lock, this process cannot
+ * tell whether a node is using the data directory.
+ */
 function notOurs(folder: string, error: unknown): QuorateError {
   const hint = 'Run this as the user that the node runs as, or on a copy of the directory.';
   return unusable(

@@ -8,7 +8,9 @@ import { readLogFile } from './log-file.ts';
 
 export interface LiveFiles {
   readonly tables: ReadonlySet<number>;
-  /** The live log files are those numbered `firstLog` or higher, and `previousLog` if it is not 0. */
+  /**
+   * LevelDB still needs the write-ahead logs numbered `firstLog` or higher, and number `previousLog` unless it is 0.
+   */
   readonly firstLog: number;
   readonly previousLog: number;
 }

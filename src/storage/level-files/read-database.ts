@@ -28,7 +28,8 @@ export interface ReadDatabase {
   read(key: string): Promise<Uint8Array>;
   readonly flaws: readonly FileFlaw[];
   /**
-   * The damage that makes the database unsafe to open, or null. If set, `keys` lists the keys that are still readable.
+   * The most serious damage in a table, the MANIFEST or the file CURRENT; null if they are all intact. Even if there is
+   * damage, `keys` lists the keys that are still readable.
    */
   readonly unusable: FileFlaw | null;
 }
@@ -54,9 +55,11 @@ export async function readDatabase(files: DatabaseFiles): Promise<ReadDatabase> 
 }
 
 /**
- * Returns damage that makes the database unsafe to open with LevelDB; null if there is none. Verifies all tables,
- * because LevelDB does not check their checksums, and a damaged record can abort the process at any later time. Damage
- * in write-ahead logs is not reported: LevelDB skips it, and recovery.ts then detects the missing data.
+ * Checks the database's files before LevelDB opens them. Returns the most serious damage, or null if there is none.
+ *
+ * Verifies the checksums of all tables, because LevelDB skips that check and may abort the process when it reads a
+ * damaged record. Ignores damage in write-ahead logs: LevelDB skips damaged records there, and recovery.ts then detects
+ * the missing data.
  */
 export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
   const { live, unusable } = await findLive(files);
@@ -70,8 +73,8 @@ export async function findFlaw(files: DatabaseFiles): Promise<FileFlaw | null> {
 }
 
 /**
- * Verifies the tables and returns the first damage that affects data. Failing that, returns the first harmless damage
- * (to a Bloom filter), or null. Reads the next table while it verifies the current one.
+ * Verifies the tables, and returns the first damage that affects data. If only Bloom filters are damaged, returns the
+ * first such damage. Returns null if all tables are intact. Reads the next table while it verifies the current one.
  */
 async function findDamagedTable(files: DatabaseFiles, tables: readonly string[]): Promise<FileFlaw | null> {
   let next = readAhead(files, tables[0]);
@@ -96,8 +99,8 @@ function readAhead(files: DatabaseFiles, table: string | undefined): Promise<Uin
 }
 
 /**
- * Rejects if a live write-ahead log of LevelDB cannot be read, for example for lack of permissions or descriptors.
- * LevelDB would skip such a log and then delete it with all its records.
+ * Rejects if one of LevelDB's current write-ahead logs cannot be read, for example because permissions or file
+ * descriptors are lacking. On opening, LevelDB would skip the unreadable file and then delete it, losing its records.
  */
 async function assertLogsCanBeRead(files: DatabaseFiles, live: LiveFiles): Promise<void> {
   const isLive = liveIn(live);

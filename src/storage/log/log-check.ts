@@ -11,7 +11,8 @@ import { firstIndexOf, stateKey } from './keys.ts';
 import { stateOf } from './log-records.ts';
 
 /**
- * Number of LevelDB records that one check reads. Typically half of them are blocks of entries, about 4 MiB if full.
+ * The number of LevelDB records that one step of the background verification reads. About half of the records are
+ * blocks of entries of up to 256 KiB, so a step reads up to about 4 MiB.
  */
 const PAGE_RECORDS = 32;
 
@@ -26,8 +27,8 @@ export interface CheckedBlocks {
 }
 
 /**
- * Verifies the next page of records, starting after the point `after`. `end` is the end of the log. The last record
- * there must be a state record (term, vote and log bounds); otherwise the log counts as damaged.
+ * Verifies up to `PAGE_RECORDS` records that follow the log position `after`. `end` is the log's last position. Also
+ * reports damage if the log does not end with a state record (term, vote and log bounds), as every write does.
  */
 export async function checkBlocks(
   engine: KeyValueEngine,

@@ -30,7 +30,7 @@ export class LogCompaction {
   readonly #found: () => void;
   #base: ChainPoint;
   #through: LogIndex;
-  /** The log's last entry if all entries may be removed; otherwise null. */
+  /** The position of the log's last entry, if compaction may remove the entire log; otherwise null. */
   #end: ChainPoint | null = null;
   /**
    * True while a compaction step is in progress: from the search for blocks to delete until their deletion is durable.
@@ -69,7 +69,9 @@ export class LogCompaction {
     this.#lookUp();
   }
 
-  /** Returns the deletions that the write which is about to start should include; null for none. */
+  /**
+   * Returns the pending deletions and clears them; null if there are none. The caller must add them to its next write.
+   */
   take(): Compacted | null {
     const next = this.#next;
     this.#next = null;
@@ -96,8 +98,8 @@ export class LogCompaction {
       if (this.#through > through) this.#lookUp();
       else this.#reclaim();
     };
-    // Ignore a failed read, which other reads of the log will report. Compaction resumes when `through` increases
-    // again.
+    // Treat a failed read as "no blocks to delete"; other readers of the log will report the error. Compaction tries
+    // again the next time that `raise` allows more entries to be removed.
     findWholeBlocks(this.#engine, this.#base, through, this.#end).then(found, () => found(null));
   }
 
@@ -109,9 +111,9 @@ export class LogCompaction {
 }
 
 /**
- * Finds the next blocks of entries that can be deleted: those after `base` that end at or before `through`. Returns
- * their keys and the last entry in them, or null if there are none. `end` is the log's last entry if all entries may be
- * removed.
+ * Finds the next blocks of entries to delete. They must lie after `base`, the last compacted entry, and end at or
+ * before `through`. Returns their keys and the position of their last entry, or null if there are no such blocks. `end`
+ * is the log's last entry if the entire log may be removed, and otherwise null.
  */
 async function findWholeBlocks(
   engine: KeyValueEngine,
@@ -119,11 +121,11 @@ async function findWholeBlocks(
   through: LogIndex,
   end: ChainPoint | null,
 ): Promise<Compacted | null> {
-  // List the keys to delete. Start at the state record (term, vote and log bounds) for `base`, the last compacted
-  // entry, because the previous compaction may have kept that record as the newest state record.
+  // List the keys to delete. The range begins with the state record (term, vote and log bounds) at index `base`. That
+  // record still exists if the previous compaction emptied the log, because the newest state record is always kept.
   const keys = await engine.keys(stateKey(base.index), blockKey(through), KEYS_A_WRITE);
-  // If this step removes all remaining entries, the log's last entry (`end`) becomes the last compacted entry. No block
-  // has to be read in that case, so a damaged block cannot stop the compaction.
+  // If this step removes all remaining entries, the last compacted entry is simply the log's last entry, `end`. Its
+  // term and hash are known without reading a block, so this step succeeds even if blocks are damaged.
   if (end !== null && keys.length < KEYS_A_WRITE) {
     return { base: end, deletes: [...keys, stateKey(end.index)] };
   }

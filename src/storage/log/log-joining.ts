@@ -38,7 +38,10 @@ export async function snapshotAhead(
   return null;
 }
 
-/** Whether the log contains a snapshot's last entry. If so, they agree up to that entry (Log Matching). */
+/**
+ * Whether the log contains a snapshot's last entry. If so, log and snapshot agree up to that entry, by Raft's Log
+ * Matching property.
+ */
 function holds({ base, terms, end }: LogScan, { index, term }: Position): boolean {
   if (index === base.index) return term === base.term;
   return index <= end.index && terms.findLast((run) => run.from <= index)?.term === term;

@@ -19,8 +19,8 @@ import { corrupt, unsupported } from '../contract/refusals.ts';
  */
 const PAGE_BYTES = 64 * 1024;
 /**
- * The fraction of a full cache that is evicted at once. Evicting single blocks would be slow: a Map whose first entry
- * is deleted again and again takes ever longer to find its new first entry.
+ * The fraction of a full cache that is evicted at once. Evicting one block at a time would be slow, because each new
+ * iteration of a Map must first skip all recently deleted entries.
  */
 const DROPPED_SHARE = 1 / 4;
 
@@ -32,8 +32,9 @@ export class LogReader {
   #cacheBytes = 0;
   #latest: Block | null = null;
   /**
-   * Incremented when a truncation begins and again when it is durable, so it is odd during a truncation. A read that
-   * overlapped with a truncation must not cache its blocks or report missing blocks as damage.
+   * Incremented when a truncation of the log begins and again when it is durable, so the value is odd in between. A
+   * read uses it to detect a concurrent truncation. In that case its blocks may be outdated, and a missing block is
+   * expected.
    */
   #truncations = 0;
   /** The last compacted index. Reads at or below this index return no entries. */
@@ -132,8 +133,8 @@ export class LogReader {
   }
 
   /**
-   * Returns the cached block with `index`, or null. Checks only the block that begins at `index` and the block that was
-   * read last, which is enough for sequential reads.
+   * Returns the cached block that contains the entry at `index`, or null. Only two blocks are considered: the one that
+   * begins at `index`, and the one that was read last. That is enough for sequential reads.
    */
   #cached(index: LogIndex): Block | null {
     const beginning = this.#cache.get(index);

@@ -15,8 +15,8 @@ import { blockKey, FIRST_KEY, firstIndexOf, INDEX_MAX, keyBehind, LAST_KEY, stat
 import { type DecodedState, decodeState } from './state-record.ts';
 
 /**
- * Number of records to read backwards to be sure of finding a block of entries. Two suffice, because at most one other
- * record (a state record) lies between two blocks.
+ * The number of records that a backward search must read to find a block of entries. Two are enough, because at most
+ * one record of another kind (with term, vote and log bounds) follows each block.
  */
 const RECORDS_A_BLOCK = 2;
 /** Number of keys to read at a time when listing the keys that a truncation deletes. */

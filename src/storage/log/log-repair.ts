@@ -35,7 +35,8 @@ export async function beginAnew(
   const { last } = snapshot;
   const { term, votedFor } = state.hardState;
   const base = chainBehind(snapshot, incarnation);
-  // If the snapshot's last term is above this node's stored term, adopt that term. The node cannot have voted in it.
+  // If the snapshot's last term is above this node's stored term, adopt that term with no vote. Had this node voted in
+  // that term, it would have stored the term first.
   const hardState = last.term > term ? { term: last.term, votedFor: null } : { term, votedFor };
   const anew: StateRecord = {
     ...state,
@@ -50,9 +51,11 @@ export async function beginAnew(
 }
 
 /**
- * Stores the log's write count and end in the watermark file, which records how far the log is durable. Does nothing if
- * the file already has these values. The values must be durable in the log already. That holds for values read while
- * opening the log, because LevelDB flushes its write-ahead log when it opens.
+ * Stores the log's write count and last position in the watermark file, which records how far the log is durable. Does
+ * nothing if the file already has these values.
+ *
+ * The log must already be durable up to `end`. Everything read from a newly opened log is durable, because LevelDB
+ * flushes its write-ahead log when it opens.
  */
 export async function recordEnd(
   files: FileEngine,

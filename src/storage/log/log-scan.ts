@@ -30,8 +30,8 @@ export interface LogScan {
   readonly end: ChainPoint;
   readonly stop: ScanStop;
   /**
-   * The term and hash of the log at each index that the caller listed in `ask`. Hashes exist only at the ends of
-   * blocks, so other indexes are left out.
+   * The log's term and hash at each index that was passed to `scanLog` in `ask`. The log has a hash only at the last
+   * entry of each stored block, so any other index is missing from the map.
    */
   readonly points: ReadonlyMap<LogIndex, ChainPoint>;
   readonly terms: readonly TermRun[];
@@ -82,9 +82,9 @@ class Findings {
   }
 
   /**
-   * Verifies a state record (term, vote, log bounds and write count). Each write stores its state record as the last
-   * record in the database, so the write counts must increase in key order. If a count does not increase, LevelDB has
-   * brought back an old record that a truncation had deleted.
+   * Verifies a state record (term, vote, log bounds and write count). Each write puts its state record after all other
+   * records, so write counts must increase in key order. A count that fails to increase belongs to an old record: a
+   * truncation deleted it, but LevelDB has lost the deletion.
    */
   #takeState(record: EngineRecord): ScanStop | null {
     const found = stateOf(record);

@@ -27,9 +27,9 @@ export const BLOCK_BYTES_MAX = 256 * 1024;
 /** Size of the cache of recently read entries, in bytes. It holds a few append messages for lagging followers. */
 export const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * A batch of at most this many bytes counts as small. The watermark file (the count of durable batches) is updated less
- * often for small batches, which saves syncs. The limit is in bytes rather than entries, because one entry can hold the
- * requests of hundreds of clients.
+ * The size limit of a "small" LevelDB batch, in bytes. After small batches, the log updates the watermark file (its
+ * count of durable batches) less often, which saves syncs. Size is measured in bytes, because a single entry can hold
+ * the requests of hundreds of clients.
  */
 const SMALL_BYTES_MAX = 1_024;
 /**
@@ -38,8 +38,8 @@ const SMALL_BYTES_MAX = 1_024;
  */
 const IDLE_MS = 1_000;
 /**
- * Pause between the extra batches that an idle log writes to delete compacted blocks. The pause is short because each
- * batch deletes few blocks, and a gigabyte of small writes is a million blocks.
+ * The pause between the batches that an idle log writes only to delete compacted blocks of entries. The pause is short,
+ * because each batch deletes only a few blocks, and a log of 1 GB can have a million blocks.
  */
 const OWN_EVERY_MS = 50;
 
@@ -83,10 +83,12 @@ export class DurableLog implements LogStore {
   #busy = false;
   /** True while the log writes an extra batch that only deletes compacted blocks. */
   #isOwn = false;
-  /** Starts the write that is waiting for a compaction-only batch to finish; null if no write is waiting. */
+  /**
+   * Starts a write that was postponed because the log was busy deleting compacted blocks; null if no write is waiting.
+   */
   #afterOwn: (() => void) | null = null;
   #awaitsIdleness = false;
-  /** True if `write` has not been called since the last compaction-only batch began. */
+  /** True if no `write` call has arrived since the log last started a batch that only deletes compacted blocks. */
   #isIdle = false;
   /** Called with the last removed index after each durable compaction step. Set by `compact`. */
   #gone: (base: LogIndex) => void = () => {};
@@ -156,7 +158,8 @@ export class DurableLog implements LogStore {
     const { commitHint } = this.#state;
     this.#isOwn = true;
     this.#isIdle = true;
-    // Ignore the result of this compaction-only batch: a failure is stored and reported to the next `write`.
+    // This empty write only serves to delete compacted blocks. If it fails, `#failure` stores the error, and the next
+    // call of `write` reports it.
     this.#write({ seq: 0, append: [], truncateFrom: null, hardState: null, commitHint }, () => {
       const next = this.#afterOwn;
       this.#isOwn = false;
@@ -242,8 +245,8 @@ export class DurableLog implements LogStore {
       { key: stateKey(state.end.index), value: encodeState(state) },
     ];
     const deletes = [...(compacted?.deletes ?? []), ...(cut?.deletes ?? [])];
-    // Notify the reader of the deletions before writing, because a concurrent read may see their effect before the
-    // write's callback runs.
+    // Tell the `LogReader` which entries this batch deletes, before the batch is written. A concurrent read may find
+    // the entries missing before the write's callback runs, and would otherwise report damage.
     this.#reader.letGo(state.base.index);
     if (cut !== null) this.#reader.truncating();
     const isSmall = cut === null && write.hardState === null && bytesOf(puts) <= SMALL_BYTES_MAX;
@@ -266,9 +269,9 @@ export class DurableLog implements LogStore {
   }
 
   /**
-   * Truncates the log at `from` and executes the write. First it durably lowers the watermark (the record of how far
-   * the log is durable) to the end of the last unaffected block. Otherwise the truncated entries would look like lost
-   * data after a crash.
+   * Truncates the log at `from` and executes the write. The watermark file records how far the log is durable, so after
+   * a crash the truncated entries would look like lost data. To prevent that, this method first lowers the watermark to
+   * the end of the last block that the truncation leaves unchanged.
    */
   #truncateAndCommit(from: LogIndex, write: Write, done: Done): void {
     callbackify(() => this.#planCut(from))((error: Error | null, plan) => {

@@ -26,8 +26,9 @@ import {
 import { SEAL_BYTES, seal, sealState } from '../contract/sealed.ts';
 
 /**
- * Format version of state records. It deliberately equals the version of entry blocks. If a block is ever found under a
- * state record's key, it is then reported as damage instead of as an unsupported version.
+ * The format version of state records (term, vote and log bounds). It deliberately equals the format version of entry
+ * blocks. Otherwise a block that a fault has put under a state record's key would be reported as an unsupported format,
+ * although it is damage.
  */
 export const STATE_VERSION = BLOCK_VERSION;
 

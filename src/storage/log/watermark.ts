@@ -24,10 +24,10 @@ import { encodeSlot, slotOffset, WATERMARK_FILE, type Watermark } from './waterm
 export const REST_MS = 10;
 
 /**
- * Limits how far the watermark file (the count of durable batches) may lag behind the log. Each batch that the file
- * does not record yet adds to the lag: 1 for a small batch, and `LARGE_BATCH` for a large batch. When the lag reaches
- * this limit, the next batch waits until the file is updated. So the file lags by at most two large batches, or by
- * seven small batches and one more of any size.
+ * The maximum lag of the watermark file (the count of durable batches) behind the log, in points. Each batch that is
+ * missing from the file counts 1 point if it is small, and `LARGE_BATCH` points otherwise. At this limit, the next
+ * batch waits until the file is updated. So the file misses at most two large batches, or seven small batches plus one
+ * of any size.
  */
 const UNRECORDED_MAX = 8;
 const LARGE_BATCH = UNRECORDED_MAX - 1;
@@ -86,8 +86,8 @@ export class DurableWatermark {
   admit(start: () => void): void {
     if (this.#unrecorded < UNRECORDED_MAX) return start();
     this.#whenIdle(() => {
-      // Check again how many batches the watermark file does not record yet. The update that just finished may have
-      // started before the latest batches were durable.
+      // The update of the watermark file has finished, but it omits batches that became durable while it ran. If too
+      // many batches are still unrecorded, update the file again before the next batch starts.
       if (this.#unrecorded < UNRECORDED_MAX || this.#stopped) start();
       else this.#sync(start);
     });

@@ -34,15 +34,15 @@ export interface SnapshotStore {
    */
   receive(manifest: SnapshotManifest): Promise<IncomingSnapshot>;
   /**
-   * Checks that the snapshot's manifest file on disk is intact, and returns false if it is missing or damaged. Always
-   * returns true for a snapshot that is no longer in `manifests`, because its files may have been deleted on purpose.
+   * Returns false if the snapshot's manifest file on disk is missing or damaged. Exception: returns true if the
+   * snapshot has been removed from `manifests`, because its files may then have been deleted on purpose.
    */
   isListed(manifest: SnapshotManifest): Promise<boolean>;
   /** Reads the whole snapshot and returns whether its manifest and all its chunks are intact. */
   isWhole(manifest: SnapshotManifest): Promise<boolean>;
   /** Removes a damaged snapshot from `manifests`. Its files stay on disk until `keepOnly` deletes them. */
   forget(manifest: SnapshotManifest): void;
-  /** Deletes all snapshots except those in `ids`, and the files of unfinished snapshots that are not being written. */
+  /** Deletes all snapshots, finished or unfinished, except those in `ids` and those that are still being written. */
   keepOnly(ids: ReadonlySet<string>): Promise<void>;
   /** Abandons an unfinished snapshot and deletes its files, once all disk operations in progress are done. */
   discard(id: string): Promise<void>;

@@ -48,8 +48,8 @@ export class SnapshotFiles implements SnapshotStore {
   /** The id of the snapshot that this node is making. */
   #making: string | null = null;
   /**
-   * The snapshot that is being received. Each attempt gets a new object, so that an abandoned attempt that finishes
-   * late is not mistaken for a newer attempt with the same id.
+   * The snapshot that this node is receiving from a peer. Each transfer gets a new object, even for the same id. An
+   * abandoned transfer that finishes late compares the objects, and so leaves a newer transfer alone.
    */
   #receiving: { readonly id: string } | null = null;
   #deleting: Promise<void> = Promise.resolve();
@@ -76,10 +76,11 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Loads the existing snapshots; later calls do nothing. Normally this skips the disk if the directory had no
-   * snapshots when it was opened. That information may be outdated, because it was read before the directory was
-   * locked. So the caller sets `isNeeded` to force a search when a snapshot must exist, which is the case for a
-   * compacted log.
+   * Loads the existing snapshots. Only the first call has an effect.
+   *
+   * If the data directory had no snapshots when it was first listed, this method skips the search. That listing may be
+   * outdated, because it was made before the directory was locked. Set `isNeeded` to search anyway when a snapshot must
+   * exist, that is, when the log has been compacted.
    */
   async load(isNeeded: boolean): Promise<void> {
     if (this.#isLoaded) return;
@@ -94,7 +95,8 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /**
-   * Removes a damaged snapshot from `manifests`. Its files stay, so intact chunks are reused if it is received again.
+   * Removes a damaged snapshot from `manifests`. Its files stay on disk, so that this node can reuse the intact chunks
+   * if it fetches the same snapshot from a peer.
    */
   forget(manifest: SnapshotManifest): void {
     this.#hasLost = true;
