@@ -103,9 +103,10 @@ function refuseOrigin(
 }
 
 /**
- * Refuses requests that a page of another site makes to embed an image, script or frame. Such requests carry no
- * `Origin`. The page cannot read the responses, but it could force the node to take snapshots repeatedly, and could
- * learn from load errors which keys exist. A user may still follow a link to the node.
+ * Refuses the requests that a browser sends when a page of another site embeds a URL of this node as an image, script
+ * or frame. These requests have no `Origin` header, so the origin check misses them. Such a page cannot read the
+ * responses. But it could make the node take snapshots repeatedly, or learn from load errors which keys exist. Ordinary
+ * links to the node are allowed.
  */
 function refuseEmbedding(headers: IncomingHttpHeaders): HttpRefusal | null {
   const site = headers['sec-fetch-site'];

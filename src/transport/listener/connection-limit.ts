@@ -21,11 +21,12 @@ export class ConnectionLimit {
   readonly #byNetwork = new Map<string, Set<Socket>>();
 
   /**
-   * `max` is the connection limit. `sureMs` gives each connection time to finish its handshake. Without that time,
-   * hundreds of clients that connect at once would keep evicting each other, and none would succeed.
+   * `max` is the connection limit. `sureMs` is a grace period in which a connection can finish its handshake. If the
+   * connection that would be evicted is still in its grace period, the new connection is closed instead. Otherwise
+   * hundreds of clients that connect at once would keep evicting each other.
    *
-   * If the connection to evict is younger than `sureMs`, the new connection is refused instead. This protection applies
-   * only if the new connection's network has as many connections as any other, so one network cannot lock out the rest.
+   * The grace period is ignored if the new connection comes from a network (IPv4 address or IPv6 /64) with fewer
+   * connections than the busiest network. So one network cannot lock out the others.
    */
   constructor(max: number, clock: Pick<Clock, 'now'>, sureMs: number) {
     this.#max = max;

@@ -54,7 +54,7 @@ export class Listener {
   readonly #http: ConnectionLimit;
   /** Maps each connection to the response that is still being sent on it, if any. */
   readonly #answering = new WeakMap<Duplex, ServerResponse>();
-  /** The responses that are still being sent while the next request on the same connection waits for them to finish. */
+  /** The unfinished responses for which a later request on the same connection is already waiting. */
   readonly #awaited = new WeakSet<ServerResponse>();
   readonly #calls: OpenCalls;
   #address: Endpoint | null = null;
@@ -117,8 +117,8 @@ export class Listener {
           );
     server.timeout = this.#limits.answerTimeoutMs;
     server.on('connection', (socket: Socket) => {
-      // Count only connections that have received no data yet. other-upgrade.ts emits `connection` a second time for
-      // some sockets after reading a request, and those sockets must not be counted twice.
+      // Register only new connections, which have received no data yet. After an upgrade request that is not for
+      // WebSocket, other-upgrade.ts emits `connection` again for the same socket.
       if (socket.bytesRead === 0) this.#arrived(socket);
     });
     server.on('request', (request, response) => this.#request(request, response));
@@ -214,9 +214,9 @@ export class Listener {
 
   #request(request: IncomingMessage, response: ServerResponse): void {
     const before = this.#answering.get(request.socket);
-    // If the previous response is fully written but Node.js has not yet reported it as sent, wait for that report. Over
-    // TLS, the client can receive the response and send its next request before the report. Without waiting, that
-    // request would be refused as pipelined.
+    // If the previous response on this connection is fully written, wait for its `close` event before handling this
+    // request. Over TLS, the client's next request can arrive before that event. The listener would then consider the
+    // previous response unfinished, and refuse the request as pipelined.
     if (before?.writableEnded === true && !this.#awaited.has(before)) {
       this.#awaited.add(before);
       return whenAnswered(request.socket, before, () => this.#request(request, response));

@@ -58,8 +58,8 @@ export class OpenSockets {
       cancel();
       this.#sockets.delete(webSocket);
     });
-    // On a protocol violation `ws` itself closes the connection (codes 1002, 1008, 1009), so this listener only counts
-    // the violation. Without a listener, the `error` event would throw.
+    // Only count protocol violations here, because the `ws` library closes the connection itself (codes 1002, 1008,
+    // 1009). This handler is required in any case: an unhandled `error` event would throw.
     webSocket.on('error', (error) => {
       if ('code' in error && String(error.code).startsWith('WS_ERR_')) this.#invalidFrames += 1;
     });

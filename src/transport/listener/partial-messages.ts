@@ -9,8 +9,8 @@ import type { WebSocket } from 'ws';
 /** The estimated memory overhead of each received buffer. It matters when a client sends each byte separately. */
 const PIECE_BYTES = 512;
 /**
- * Tolerance of the count of buffered bytes. If fewer bytes than this remain counted after a message is complete, the
- * count is reset to 0. The remainder may just be the headers of that message's fragments, of which there can be 16
+ * If fewer bytes than this are still counted as buffered after a WebSocket message is complete, the count is reset to
+ * 0. Such a small remainder may be just the frame headers of a fragmented message, which has up to 16 fragments
  * (socket-options.ts).
  */
 const REST_BYTES = 256;

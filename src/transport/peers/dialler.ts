@@ -90,7 +90,8 @@ export class Dialler {
 
   #dial(): void {
     const address = this.#addresses[this.#attempts % this.#addresses.length];
-    // Retry later if no address is known yet: the peer has to report it first (server/cluster/moved-members.ts).
+    // If the peer's address is unknown, retry later. The address becomes known when the peer reports it
+    // (server/cluster/moved-members.ts).
     if (address === undefined) return this.#wait();
     this.#attempts += 1;
     const { id, frameBytesMax, tuning, clock } = this.#options;

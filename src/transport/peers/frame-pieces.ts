@@ -9,16 +9,18 @@ import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 export type Piece = Extract<PeerMessage, { type: 'piece' }>;
 
 /**
- * Frames above this size are split into pieces. The limit is slightly larger than a piece with its header, so pieces
- * are not split again. The limit is low because splitting is cheap (30 µs of CPU time for 64 KiB), while an unsplit
- * frame of 64 KiB takes 524 ms at 1 Mbit/s, long enough for followers to start an election.
+ * Frames above this size are split into pieces. The limit is slightly larger than one piece with its header, so that a
+ * piece is never split again.
+ *
+ * A higher limit would be risky on slow links. At 1 Mbit/s, an unsplit frame of 64 KiB takes 524 ms, and a follower
+ * that receives nothing for so long starts an election. Splitting that frame costs only 30 µs of CPU time.
  */
 export const WHOLE_FRAME_BYTES_MAX = 18 * 1024;
 const PIECE_BYTES = 16 * 1024;
 /**
- * The minimum size of a received piece, except for the last piece of a frame. Each piece costs about 100 bytes of
- * overhead, so without this limit a frame sent in one-byte pieces used 410 MB of memory. Real nodes never reach the
- * limit: all versions send pieces of `PIECE_BYTES`.
+ * The minimum size of each received piece of a split frame, except the last piece. The limit protects against a
+ * malicious sender: each piece takes about 100 extra bytes of memory, and one frame sent in one-byte pieces took 410
+ * MB. All versions of Quorate send pieces of `PIECE_BYTES`, well above this minimum.
  */
 const PIECE_BYTES_MIN = 1024;
 

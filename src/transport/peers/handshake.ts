@@ -70,14 +70,17 @@ interface Accepted {
 export interface Refused {
   readonly accept: false;
   readonly code: ErrorCode;
-  /** What is wrong and how to fix it. Both nodes log this text, so it names the nodes instead of saying "this node". */
+  /** What is wrong and how to fix it. The text refers to both nodes by name, because it appears in the logs of both. */
   readonly message: string;
 }
 
 /**
- * The settings that must be equal on both nodes of a connection. Each node measures its idle timeout in its own
- * heartbeat intervals, so it would keep disconnecting a peer with a longer `heartbeatMs`. A node with a larger
- * `requestBytesMax` would send frames that its peers refuse.
+ * The settings that must be equal on both nodes of a connection.
+ *
+ * `heartbeatMs`: a node's idle timeout is a multiple of its own heartbeat interval, so it would keep disconnecting a
+ * peer that sends heartbeats much less often.
+ *
+ * `requestBytesMax`: the node with the larger value would send frames that the other node refuses as too large.
  */
 export const SETTINGS_MUST_BE_EQUAL: readonly string[] = ['heartbeatMs', 'requestBytesMax'];
 

@@ -26,7 +26,10 @@ export interface LinkTuning extends OutboxLimits {
    * because the round-trip time to that peer is not known yet.
    */
   readonly strangerHeartbeatsMax: number;
-  /** The timeout for a handshake message, as a multiple of the round-trip time measured in the previous step. */
+  /**
+   * How long a node waits for the peer's next handshake message, in round trips. The round-trip time is estimated from
+   * the duration of the preceding handshake step.
+   */
   readonly answerRoundTripsMax: number;
   /** A connection is closed after its send backlog has stayed above `bufferedBytesHard` for this many heartbeats. */
   readonly stalledHeartbeatsMax: number;
@@ -39,7 +42,8 @@ export interface LinkTuning extends OutboxLimits {
 export const LINK_TUNING: LinkTuning = {
   dialTimeoutMs: 300,
   /**
-   * With 8 parallel attempts, each runs for about 2.5 s before it is aborted. That exceeds any real round-trip time.
+   * While connection attempts hang, a new one starts about every 300 ms, and the ninth aborts the first. So each
+   * attempt has at least 2.5 s, which exceeds any real round-trip time.
    */
   dialsAtOnceMax: 8,
   backoffMinMs: 20,
@@ -51,7 +55,8 @@ export const LINK_TUNING: LinkTuning = {
   stalledHeartbeatsMax: 40,
   /**
    * Keep frames small to limit head-of-line blocking: at 10 Mbit/s, a frame of 64 KiB delays the messages behind it by
-   * 52 ms. The connection does not look idle meanwhile, because the frame is sent in smaller pieces (frame-pieces.ts).
+   * 52 ms. Frames of this size are split further for sending, so that the receiver sees steady progress
+   * (frame-pieces.ts).
    */
   frameBytesTarget: 64 * 1024,
   /**

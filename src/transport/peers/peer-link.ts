@@ -60,8 +60,8 @@ export class PeerLink {
   #phase: Phase = { name: 'greeting' };
   #settingsDiffer: readonly string[] = [];
   /**
-   * How long to wait for the peer's next handshake message, in heartbeat intervals. If the normal idle timeout is
-   * longer, the idle timeout is used instead.
+   * How long to wait for the peer's next handshake message, in heartbeat intervals. The actual timeout is the larger of
+   * this value and the idle timeout of an established connection.
    */
   #answerTicksMax: number;
   #silentTicks = 0;
@@ -132,15 +132,14 @@ export class PeerLink {
     this.#stalledTicks = this.bufferedBytes > bufferedBytesHard ? this.#stalledTicks + 1 : 0;
     if (this.#stalledTicks > stalledHeartbeatsMax) return this.cut('stalled');
     if (this.#partial.takeGrowth()) {
-      // A large frame is still arriving, and the peer's heartbeats and replies are queued behind it. Send an `arriving`
-      // message to the peer, and deliver the same message locally, so that neither node concludes that the other has
-      // failed.
+      // A large frame from the peer is still arriving, and the peer's heartbeats and replies are queued behind it. Each
+      // node could therefore conclude that the other has failed. As a sign of life, send an `arriving` message to the
+      // peer, and also deliver one to this node as if the peer had sent it.
       this.#sendFrame(ARRIVING);
       this.#owner.messages(this, ARRIVING);
     } else if (this.#phase.name !== 'greeting' && !this.#sentSinceTick) {
-      // Ping an idle connection, even if the peer has not confirmed the handshake yet. The peer may already consider
-      // the connection up. Without a ping, the peer's idle timeout could expire while its confirmation is still on the
-      // way.
+      // Ping an idle connection, even while this node still waits for the last handshake message. The peer considers
+      // the connection up as soon as it has sent that message, so its idle timeout is already running.
       this.#sendFrame(PING);
     }
     this.#sentSinceTick = false;
@@ -202,8 +201,8 @@ export class PeerLink {
       const message = messages[place];
       if (message === undefined) return;
       if (this.#handshake(message) === 'ended') return;
-      // Skip the messages that belong to the handshake. An ordinary message can also complete the handshake. Do not
-      // skip such a message, because it must be delivered below.
+      // Advance past a message that was only part of the handshake. If a message other than a hello completed the
+      // handshake, stay on it, so that `#deliver` below receives it.
       if (!this.isUp || message.type === 'hello') place += 1;
     }
     this.#deliver(place === 0 ? messages : messages.slice(place));

@@ -40,9 +40,9 @@ interface Slot {
 }
 
 /**
- * If a peer replaces a live connection more often than this within `CONTEST_WINDOW_HEARTBEATS`, this node warns that
- * two processes run as that peer. Two such processes keep replacing each other's connection, whereas a single process
- * reconnects only after its connection has failed.
+ * How often a peer may replace a working connection with a new one within `CONTEST_WINDOW_HEARTBEATS`. Above this
+ * number, this node warns that two processes are running under the peer's name. Two such processes keep replacing each
+ * other's connection, whereas a single process reconnects only after a failure.
  */
 const CONTESTS_MAX = 2;
 const CONTEST_WINDOW_HEARTBEATS = 40;
@@ -155,8 +155,8 @@ export class PeerLinks {
       const addresses = found.get(id) ?? [];
       const known = this.#slots.get(id);
       if (known?.dialler) known.dialler.addresses = addresses;
-      // Cancel any disconnect that was scheduled when this peer was removed, because the peer is a member again. A peer
-      // can also be removed and re-added while this node replays old membership changes from its log.
+      // If this peer was removed and is now a member again, cancel its scheduled disconnect. This can also happen while
+      // this node replays old membership changes from its log.
       known?.leaving?.();
       if (known !== undefined) known.leaving = null;
       if (known?.link) this.#rejudge(known.link);

@@ -10,7 +10,10 @@ export const CLOSE_UNAUTHORIZED = 3000;
 /** The maximum length of a close reason. A close frame holds 125 bytes, of which the code takes two (RFC 6455 §5.5). */
 const CLOSE_REASON_BYTES_MAX = 123;
 
-/** The assumed size of a small TCP segment, close to the IPv4 minimum. Very slow links deliver data in such chunks. */
+/**
+ * The assumed size of the smallest TCP segments, in bytes, close to the IPv4 minimum. On a very slow link, each read
+ * from the socket may return just one such segment.
+ */
 const SEGMENT_BYTES = 512;
 
 export interface SocketLimits {
@@ -29,8 +32,8 @@ export function socketLimits(frameBytesMax: number): SocketLimits {
     // Allow few fragments per message, since Quorate never fragments messages. The `ws` default of 16,384 would let an
     // attacker waste memory with tiny fragments.
     maxFragments: 16,
-    // Allow enough chunks for the largest frame to arrive in small TCP segments. With a fixed limit of 1,024 chunks,
-    // frames above 1.4 MiB would be rejected.
+    // `ws` limits how many socket reads ("chunks") it buffers for one frame. Allow enough for the largest frame to
+    // arrive one small TCP segment at a time. A fixed limit of 1,024 would reject frames above 1.4 MiB on slow links.
     maxBufferedChunks: 1_024 + Math.ceil(frameBytesMax / SEGMENT_BYTES),
     closeTimeout: 5_000,
   };
