@@ -14,8 +14,8 @@ import type { Work } from '../../client/engine/rules/work.ts';
 
 export const COUNTER: Uint8Array = Buffer.from('counter');
 /**
- * Each increment gets one of these timeouts at random. The shortest is meant to expire before the SDK retries, so that
- * the outcome of the increment is unknown.
+ * The request timeouts, of which each increment picks one at random. The shortest should expire before the SDK retries
+ * the request, which leaves the outcome of the increment unknown.
  */
 const TIMEOUTS_MS = [300, 1_500, 5_000] as const;
 const RESOLVE_MS = 5_000;

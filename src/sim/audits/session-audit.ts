@@ -169,8 +169,8 @@ class Audit implements World {
   }
 
   /**
-   * Adds the entry's increment requests to `#inLog`. Each log index is counted once, when the first node applies it.
-   * Other checks verify that all nodes apply the same entries.
+   * Counts the increment requests in an applied log entry. Each log index is counted only once, when the first node
+   * applies it. Other checks verify that all nodes apply the same entries.
    */
   #count(entry: Entry): void {
     if (entry.index <= this.#appliedThrough) return;

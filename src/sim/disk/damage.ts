@@ -19,14 +19,14 @@ export type Damage =
   | { readonly kind: 'hole' }
   | { readonly kind: 'lost tail'; readonly batches: number }
   /**
-   * Removes the newest write batches. Afterwards the watermark file (the node's count of durable batches) counts
-   * `behind` more batches than the log's database contains.
+   * Removes the newest write batches from the log's database. The node counts its durable batches in a separate
+   * watermark file. Afterwards the database has `behind` fewer batches than that file says.
    */
   | { readonly kind: 'lost batches'; readonly behind: number }
   /**
-   * Removes the newest write batches. Their number is `beyond` plus the most batches that a disk can lose without the
-   * node detecting the loss. Also removes the snapshot files that were written since the first removed batch. Other
-   * files are left unchanged.
+   * Removes enough of the newest write batches that the node must detect the loss: the most that it could overlook,
+   * plus `beyond` more. Also removes the snapshot files that were written since the first removed batch. Other files
+   * are left unchanged.
    */
   | { readonly kind: 'lost end'; readonly beyond: number }
   | { readonly kind: 'lost file' }
@@ -143,7 +143,10 @@ function goesWithTheEnd(change: Change): boolean {
   return change.kind === 'batch' || ('name' in change && snapshotOf(change.name) !== null);
 }
 
-/** Returns how many more write batches the log's database has than the watermark file, which counts durable batches. */
+/**
+ * Returns the number of write batches that are in the log's database but are not yet counted in the watermark file (the
+ * node's count of durable batches).
+ */
 function unrecorded({ image }: Device): number {
   const last = image.records.at(image.records.size - 1);
   const file = image.files.get(WATERMARK_FILE);

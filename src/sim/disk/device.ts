@@ -53,9 +53,7 @@ export class Device {
     return isSlow ? slowMs : usualMs;
   }
 
-  /**
-   * Returns true if the disk is stuck, which blocks all syncs. In that case `goOn` is called when the disk recovers.
-   */
+  /** Returns whether a sync must wait because the disk is stuck. If so, `goOn` is called when the disk recovers. */
   holds(goOn: () => void): boolean {
     if (!this.#faults.stuck) return false;
     this.counts.count('stuck sync');
@@ -84,7 +82,9 @@ export class Device {
     return this.#faults.lying ? 'unsynced' : 'stored';
   }
 
-  /** Whether the change needs free disk space. A removal does not, nor does an overwrite within the file's size. */
+  /**
+   * Whether the change needs free disk space. Removals need none, and neither do overwrites that keep the file size.
+   */
   #takesSpace(change: Change): boolean {
     if (change.kind === 'replace') return change.content !== null;
     if (change.kind !== 'overwrite') return change.kind !== 'log';

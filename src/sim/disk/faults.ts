@@ -25,8 +25,8 @@ export interface DiskFaults {
    */
   readonly writeErrorPercent: number;
   /**
-   * The disk is full: writes fail with ENOSPC. After such a failure LevelDB acknowledges later writes and loses them at
-   * the next start (docs/storage.md).
+   * If true, the disk is full and writes fail with ENOSPC. After one such failure, LevelDB acknowledges later writes
+   * but loses them at the next start (docs/storage.md).
    */
   readonly full: boolean;
   /** The percentage of writes that are acknowledged but never stored. */

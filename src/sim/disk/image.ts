@@ -1,6 +1,6 @@
 /**
- * The stored data of one data directory: the records of the log's database, and the other files. Applying a change
- * returns its inverse, so that recent changes can be undone in any combination.
+ * A disk image holds the stored data of one data directory: the records of the log's database, and the other files.
+ * Applying a `Change` to an image returns the inverse change, so that any subset of recent changes can be undone.
  */
 import type { EngineRecord } from '../../storage/contract/interfaces.ts';
 import { keyText, OrderedRecords } from './ordered-records.ts';
@@ -23,7 +23,7 @@ export type Change =
   | { readonly kind: 'log'; readonly records: OrderedRecords | null }
   | { readonly kind: 'folder'; readonly folder: 'directory' | 'log'; readonly there: boolean };
 
-/** An empty change, which is the inverse of a change that had no effect. */
+/** A change that does nothing. `DiskImage.apply` returns it as the inverse of a change that had no effect. */
 const NOTHING: Change = { kind: 'batch', deletes: [], puts: [] };
 
 export class DiskImage {

@@ -1,6 +1,6 @@
 /**
- * An undo log of the recent changes to a disk image, oldest first, each with its inverse. A power failure undoes
- * changes that were not synced. A faulty disk that loses acknowledged data also undoes synced changes.
+ * The journal is an undo log of the recent changes to a simulated disk. The simulator undoes unsynced changes to
+ * simulate a power failure. It undoes synced changes to simulate a faulty disk that loses acknowledged data.
  */
 import type { Change, DiskImage } from './image.ts';
 

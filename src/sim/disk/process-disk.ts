@@ -75,7 +75,10 @@ export class ProcessDisk implements Disk {
     crash(this.#device, flying, how);
   }
 
-  /** Writes and syncs a change. Calls `done` after the sync latency, with an error if `fate` is a failure. */
+  /**
+   * Writes and syncs a change. `fate` is the outcome that was drawn for this write. Calls `done` after the sync
+   * latency, with an error if that outcome is a failure.
+   */
   change(change: Change, fate: Fate, done: Done): void {
     const flying: Flying = { change, fate, isCut: takesNewest(this.#device.image, change) };
     if (!this.#lives(flying, 'begins')) return;

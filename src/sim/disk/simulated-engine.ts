@@ -23,9 +23,9 @@ export class SimulatedEngine implements KeyValueEngine {
   #isWriting = false;
   #isClosed = false;
   /**
-   * The cause of the first write failure; null if no write has failed. Later writes behave as in LevelDB
-   * (docs/storage.md). After a failed sync they are refused. After a full disk they are acknowledged, but lost at the
-   * next start.
+   * The cause of the first write failure; null if no write has failed. It decides how later writes behave, as in
+   * LevelDB (docs/storage.md). After a failed sync, writes are refused. After a "disk full" error, writes are
+   * acknowledged but lost at the next start.
    */
   #failed: 'write error' | 'no space' | null = null;
 

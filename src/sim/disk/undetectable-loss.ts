@@ -10,9 +10,9 @@ import type { Change } from './image.ts';
 
 const SMALL_BYTES_MAX = 1_024;
 /**
- * Limits how far the watermark file (the count of durable batches) may lag behind the log. The lag is a sum over the
- * batches that the file does not count yet: a small batch adds 1, and a large batch adds `GROUP`. When the lag reaches
- * this limit, the log delays its next batch.
+ * The limit on the total weight of the write batches that the watermark file (the count of durable batches) does not
+ * count yet. A small batch weighs 1, and a large batch weighs `GROUP`. At this limit, the log store delays its next
+ * batch until the file is updated.
  */
 const WINDOW = 8;
 const GROUP = WINDOW - 1;
@@ -25,8 +25,8 @@ export function unvouched(batches: readonly Change[]): number {
   let count = 1;
   let size = 0;
   while (count < batches.length) {
-    // Walk backwards from the second newest batch and sum the batches' weights. The sum for the batches that are
-    // missing from the watermark file must be below `WINDOW`, or the log would not have written the newest batch.
+    // The log store writes a batch only while the earlier batches that the watermark file does not count yet weigh less
+    // than `WINDOW` in total. So add up weights backwards from the second newest batch until they reach `WINDOW`.
     const place = batches.length - 1 - count;
     size += isSmall(batches[place - 1], batches[place]) ? 1 : GROUP;
     if (size >= WINDOW) break;
@@ -36,8 +36,8 @@ export function unvouched(batches: readonly Change[]): number {
 }
 
 /**
- * Whether a write batch is small: it has few bytes and changes neither term nor vote. In case of doubt the batch counts
- * as small. The simulator then removes more batches rather than fewer, so the node can always detect the loss.
+ * Whether a write batch is small: it has few bytes and changes neither term nor vote. A batch that cannot be classified
+ * counts as small. This can only overestimate how many batches a disk can lose undetected.
  */
 function isSmall(before: Change | undefined, batch: Change | undefined): boolean {
   if (batch?.kind !== 'batch') return true;

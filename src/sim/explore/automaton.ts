@@ -5,8 +5,8 @@ import { type Change, type DiskImage, EMPTY_DISK, type Happening, type NodeState
 
 /**
  * A lazily filled transition table for a single node: (node state, event) → effect. A Raft core cannot be cloned, but
- * it is deterministic. So the table computes a missing transition by replaying the node's earlier events on a fresh
- * core and then applying the new event. All cluster states that contain the same node state share the result.
+ * it is deterministic. To compute a missing transition, this class replays the node's earlier events on a fresh core
+ * and then applies the new event. The result is reused for every cluster state that contains the same node state.
  */
 export class Automaton {
   readonly #membership: Membership;

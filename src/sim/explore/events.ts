@@ -5,8 +5,8 @@ import { BUDGETS, type Budget } from './bounds.ts';
 import type { Event, GlobalState, Happening, NodeState } from './states.ts';
 
 /**
- * The constants below are the keys of local events in a node's transition table. They are negative because a message
- * delivery uses the message's non-negative id as its key.
+ * A node's transition table is keyed by a number for each event. A message delivery uses the message's id, which is
+ * never negative. So the events that are not deliveries use the negative keys below.
  */
 const PERSIST = -1;
 const CAMPAIGN = -2;

@@ -32,7 +32,8 @@ export interface Report {
   /** The number of times that a node's events were replayed on a fresh Raft core to compute a transition. */
   readonly replays: number;
   /**
-   * The number of visited states in which an entry is committed. If it is 0, the limits were too tight to prove much.
+   * The number of visited states that have a committed entry. 0 means that the exploration's bounds were too tight to
+   * test commits.
    */
   readonly committing: number;
   readonly finding: Finding | null;

@@ -117,8 +117,9 @@ export class ExploredNode {
   }
 
   /**
-   * Fires the node's election timeout and grants its pre-vote with a fabricated reply. Rejected pre-votes need not be
-   * explored: a rejected pre-vote has the same effect as a granted pre-vote followed by a rejected vote.
+   * Fires the node's election timeout and grants its pre-vote with a fabricated reply. The exploration needs no
+   * separate case for a rejected pre-vote, because it has the same effect as a granted pre-vote followed by a lost
+   * election.
    */
   #campaign(): void {
     this.#ask();
@@ -246,9 +247,9 @@ function leaving(message: Message): Message {
 /**
  * Sets `sentAt` in an append reply that is about to be delivered. Returns other messages unchanged.
  *
- * An acknowledgement gets the latest possible time. This is safe because its time affects only CheckQuorum. A rejection
- * gets time 0, so that it never seems newer than an acknowledgement. A newer rejection would make the leader conclude
- * that the follower has lost acknowledged entries.
+ * The leader uses `sentAt` to tell which of two replies is newer. If a rejection is newer than an acknowledgement, the
+ * leader concludes that the follower has lost entries. To prevent this, a rejection gets time 0 and an acknowledgement
+ * gets the latest possible time. The only other effect of that late time is on CheckQuorum.
  */
 function arriving(message: Message): Message {
   if (message.type !== 'appendReply') return message;

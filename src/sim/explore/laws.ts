@@ -1,7 +1,7 @@
 import type { Message } from '../../raft/index.ts';
 import type { DiskImage, Memory, NodeState } from './states.ts';
 
-/** A cluster-wide invariant is violated. The invariants of a single node are asserted inside the Raft core. */
+/** Thrown when a cluster-wide invariant is violated. The Raft core itself asserts the invariants of a single node. */
 export class ExploredLawBroken extends Error {
   override readonly name = 'ExploredLawBroken';
 }

@@ -18,8 +18,8 @@ export type Happening =
   /** The node crashes and restarts. The first `kept` of its unfinished writes have reached the disk. */
   | { readonly type: 'crash'; readonly kept: number }
   /**
-   * The node starts two pre-votes. The first gets no answer. The peer `by` rejects the second, because the peer's log
-   * is more up to date. `ahead` is the position of the peer's last entry.
+   * The node learns that its log is behind. Its first pre-vote gets no answer. The peer `by` rejects its second
+   * pre-vote and reports that the peer's own log ends at the position `ahead`.
    */
   | { readonly type: 'refused'; readonly by: MemberId; readonly ahead: Position };
 

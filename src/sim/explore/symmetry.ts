@@ -45,8 +45,8 @@ export class Symmetry {
   }
 
   /**
-   * Returns the hash of the parts of a state that contain no node names: the remaining event counts (`left`), and the
-   * past leader terms and committed entries (`memory`).
+   * Hashes the parts of a cluster state that contain no node names. These are `left` (how many more events of each kind
+   * may happen) and `memory` (the terms that had a leader, and the committed entries).
    */
   #restOf({ left, memory }: GlobalState): Hash {
     const text = `${left.join()} ${memory.led.join()} ${memory.committed.join()} ${memory.committedIn.join()}`;
@@ -90,7 +90,10 @@ class Renaming {
   }
 }
 
-/** Sorts the per-node lists in a JSON fingerprint by node name, because a renaming may have changed their order. */
+/**
+ * Takes a node's state as JSON text and sorts each list in it that has one item per node. Renaming the nodes may have
+ * left such lists unsorted, and equal states must have equal text.
+ */
 function inOrder(text: string): string {
   return JSON.stringify(ordered(JSON.parse(text)));
 }

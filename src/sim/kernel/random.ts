@@ -1,7 +1,7 @@
 /**
- * Deterministic random numbers in named streams. The k-th number of stream s is a hash of (seed, s, k), so the streams
- * are independent. Removing a fault from a run therefore does not shift the numbers of other streams. The generator
- * uses only 32-bit integer arithmetic, so it gives the same numbers on every machine and every version of Node.js.
+ * Deterministic random numbers in named streams. The k-th number of stream s is a hash of (seed, s, k). So drawing
+ * fewer numbers from one stream, for example after a fault is removed from a run, does not change the other streams.
+ * The generator uses only 32-bit integer arithmetic, so it gives the same numbers on every machine and Node.js version.
  */
 
 export interface RandomStream {

@@ -3,8 +3,8 @@
  * search on each independent group of keys. It uses neither the log nor the order of revisions, so a server that
  * reports wrong revisions cannot mislead it.
  *
- * This checker skips operations that were certainly not applied, and three more kinds, which the replay checker
- * (replay/) covers: reads at the `local` or bounded-staleness level, reads of earlier revisions, and compactions.
+ * This checker skips operations that were certainly not applied. It also skips `local` and bounded-staleness reads,
+ * reads of earlier revisions, and compactions. The replay checker (replay/) covers those.
  */
 import { checkAssumptions } from './history/assumptions.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
@@ -58,7 +58,8 @@ export interface BlackBoxOptions {
    */
   readonly hint?: (operation: ClientOperation) => number;
   /**
-   * The lease expirations from the log, each as a synthetic revocation (see lease-ends.ts).
+   * The lease expirations that the committed log shows. Each is given as a made-up `leaseRevoke` operation, so that the
+   * search can order it among the client operations (see lease-ends.ts).
    * @default any lease may have expired at any time
    */
   readonly leaseEnds?: History;

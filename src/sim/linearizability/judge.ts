@@ -24,8 +24,8 @@ export interface Judgement {
 }
 
 /**
- * The step limit of the black-box search (about one second) when the replay checker has already found a violation. The
- * verdict is then final, and the search only adds detail to the report.
+ * The step limit of the linearizability search (about one second) when replaying the log has already shown a violation.
+ * The limit is low because the search can then only add detail to the report.
  */
 const STEPS_FOR_A_REPORT = 1_000_000;
 

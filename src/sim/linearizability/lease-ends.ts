@@ -30,8 +30,8 @@ export function leaseEnds(history: History): WriteOperation[] {
 }
 
 /**
- * Returns a synthetic revocation with an unknown outcome, which stands for the expiry of a lease. Each such revocation
- * needs a different `number`. The number is mapped to a negative call id, which cannot collide with a recorded id.
+ * Returns a made-up `leaseRevoke` operation with an unknown outcome, which stands for the expiry of a lease. Pass a
+ * different `number` for each expiry. It determines the call id, which is negative so that it differs from real ids.
  */
 export function leaseEnd(lease: bigint, sinceMs: number, number: number): WriteOperation {
   return {

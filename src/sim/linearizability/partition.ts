@@ -84,8 +84,8 @@ class Members {
 }
 
 /**
- * Merges the union-find groups of all `places`, which are the numbers of keys and leases. Returns the first of these
- * numbers, or null if the list is empty.
+ * Merges the given keys and leases into one union-find group. `places` lists them by their union-find numbers. Returns
+ * the first number, or null if the list is empty.
  */
 function tie(groups: Groups, places: readonly number[]): number | null {
   const anchor = places[0] ?? null;
@@ -144,8 +144,8 @@ function writeFootprint(write: Operation): Footprint {
 type Range = Footprint['ranges'][number];
 
 /**
- * Returns the key range of the lock whose fencing token a write carries. The write depends on this range, because the
- * first key in the range determines the valid token.
+ * Returns the key range of a lock's wait queue, given the fencing token that a write carries for that lock. The write's
+ * result depends on this range, because the first key in the queue determines which token is valid.
  */
 function lineRanges(fence: Fence | undefined): readonly Range[] {
   return fence === undefined ? [] : [prefixRange(fence.line)];

@@ -23,9 +23,9 @@ export type SearchResult<State> =
   | { readonly type: 'illegal'; readonly deadEnd: DeadEnd<State> };
 
 /**
- * The furthest point that a failed linearizability search reached. The search could order all calls that returned
- * before the call `blocked`, but not `blocked` itself. So the calls that began before `blocked` returned form the
- * shortest non-linearizable prefix of the history. Each call is given as its index in the search's input.
+ * The furthest point that a failed linearizability search reached. The search found a valid order for all calls that
+ * returned earlier than the call `blocked`, but could not add `blocked` to it. The shortest non-linearizable prefix of
+ * the history therefore ends when `blocked` returns. Each call is given as its index in the search's input.
  */
 export interface DeadEnd<State> {
   readonly blocked: number;
@@ -134,8 +134,9 @@ class Search<Input, Output, State> {
   }
 
   /**
-   * Returns the next call to try appending to the order, or NONE. The candidates are the remaining calls that began
-   * before any remaining call returned. They are tried by ascending rank, and `triedRank` is the last rank tried.
+   * Returns the next call that the search should try to append to its order, or NONE. A call is a candidate if it began
+   * before the earliest return among the calls not yet ordered. Candidates are tried by ascending rank, so this returns
+   * the one with the lowest rank above `triedRank`.
    */
   #nextCandidate(triedRank: number): number {
     const { head } = this.#timeline;

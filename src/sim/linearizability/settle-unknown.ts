@@ -2,9 +2,9 @@
  * Uses the log to resolve writes with an unknown outcome before the linearizability search (as in etcd's
  * patch_history.go). Otherwise the search would have to try each such write at every later point of the history.
  *
- * A write that is not in the log is dropped. A write that is in the log gets its replayed reply, and must take effect
- * before any later write returns. Lease expirations are resolved in the same way, but only those that deleted keys are
- * kept.
+ * A write that is not in the log is dropped. A write that is in the log gets the reply that replaying the log computed.
+ * It must take effect before any write that follows it in the log returns. Lease expirations that deleted keys get the
+ * same time limit, and other lease expirations are dropped.
  */
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 import { leaseEnd, livesIn } from './lease-ends.ts';
@@ -15,7 +15,7 @@ import type { Slot } from './replay/slot.ts';
 
 export interface Settled {
   readonly history: History;
-  /** The lease expirations that deleted keys, as synthetic revocations (see `leaseEnd` in lease-ends.ts). */
+  /** The lease expirations that deleted keys, each as a made-up `leaseRevoke` operation (see lease-ends.ts). */
   readonly leaseEnds: History;
   /** The position in the log's order of each write and each lease expiration, by call id. */
   readonly positions: ReadonlyMap<number, number>;

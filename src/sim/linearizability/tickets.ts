@@ -13,9 +13,9 @@ export function takesTicket(operation: Operation | TxnStep): boolean {
 }
 
 /**
- * Rewrites each put with the `ticket` option in `operation` as an ordinary put of the key that the store would create:
- * the requested key followed by the write's revision, which is `reply.revision`. If the write was rejected,
- * `reply.revision` is the store's unchanged revision, so the write would have had `reply.revision + 1`; that is used.
+ * Rewrites each put with the `ticket` option as an ordinary put. For such a put, the store appends the write's revision
+ * to the key; this function takes that revision from `reply`. A rejected write creates no revision, so it uses the
+ * revision that it would have created, `reply.revision + 1`.
  */
 export function withNumbers(operation: Operation, reply: Reply): Operation {
   if (!takesTicket(operation)) return operation;

@@ -90,9 +90,9 @@ export class HashedVisited implements Visited {
 }
 
 /**
- * A collision-free visited-state cache that stores each (set of linearized calls, model state) as a string. The string
- * is short, because it need not list every call. Let f be the earliest answered call that is not linearized yet. All
- * answered calls before f are linearized, and a later call can be linearized only if it overlaps f. So the string is:
+ * A collision-free cache of visited search states. It stores each pair (set of linearized calls, model state) as a
+ * short string. Let f be the earliest answered call that is not linearized yet. All answered calls before f are
+ * linearized, so the string omits them. Few calls after f are linearized, because they must overlap f. The string is:
  *
  *   f | linearized calls after f | linearized calls without an answer | state
  */

@@ -6,8 +6,8 @@ export interface HostProcess {
   readonly host: Host;
   readonly isAlive: boolean;
   /**
-   * True for a client that reads a watch stream. The fault that drops responses skips such a client, because a real
-   * stream never has gaps while its connection stays open.
+   * True for a client that reads a watch stream. The simulator never drops single responses to such a client, because a
+   * real connection loses no messages while it stays open.
    */
   readonly followsStream?: boolean;
   /**

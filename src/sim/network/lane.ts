@@ -14,15 +14,15 @@ export interface Lane {
   /** How many messages in `underWay` are overdue because the link between the two hosts is blocked. */
   held: number;
   /**
-   * The number of frames delivered so far. The network uses it to inject duplicated or replayed messages only after the
-   * handshake, that is, after two frames.
+   * The number of frames delivered so far. The network injects duplicated or replayed messages only after two frames
+   * have arrived, so that it does not disturb the handshake.
    */
   framesArrived: number;
 }
 
 /**
- * Whether the first frame, which belongs to the handshake, has arrived. The fault that drops responses to clients
- * checks this, so that it never drops the handshake.
+ * Whether the first frame in this direction has arrived. That frame belongs to the handshake, so the simulator drops
+ * responses to a client only after it has arrived.
  */
 export function isWelcomed({ framesArrived }: Lane): boolean {
   return framesArrived >= 1;

@@ -176,8 +176,8 @@ export class Network implements SocketNetwork {
   }
 
   /**
-   * Schedules the arrival of a frame or of a close. If `bytes` is given, the receiver gets `bytes` instead of the
-   * original frame, but the sender's send buffer still counts the length of the original frame.
+   * Schedules the arrival of a frame, or of the end of the connection. `bytes` is the frame as altered by a fault; if
+   * given, the receiver gets it instead of the original. The sender's send buffer always counts the original's length.
    */
   #send(lane: Lane, delivery: Delivery, bytes?: Uint8Array): void {
     const nowMs = this.#kernel.now();

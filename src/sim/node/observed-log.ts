@@ -37,8 +37,8 @@ export function observedLog(
   };
   const readBack = ({ truncateFrom, append }: Write): void => {
     const last = append.at(-1)?.index ?? 0;
-    // Read all entries from the truncation point on, and then the last entry alone. The store looks up the two reads
-    // under different database keys, so both need testing.
+    // Read twice: all entries from the truncation point on, and then only the last entry. The log store starts these
+    // two reads at different database keys, and either lookup could return truncated entries.
     for (const from of new Set([truncateFrom ?? last, last])) {
       read(from, last, PAGE_BYTES, (error) => {
         if (error === null || !self.isAlive || isOfTheDisk(error)) return;

@@ -39,7 +39,9 @@ export interface Surroundings extends Omit<Tuning, 'freeBytes'> {
   readonly random: RandomStream;
   readonly disk: ProcessDisk;
   readonly levels: VersionRange;
-  /** Returns the free disk space, or null if it is unknown. The node stops polling once it has received null. */
+  /**
+   * Returns the free disk space, or null if it is unknown. After a null result the node stops calling this function.
+   */
   freeBytes(this: void): number | null;
   observe(this: void, observation: Observation): void;
   /** Returns the incarnation (the unique id of a data directory, 32 hex digits) for the node's next new directory. */

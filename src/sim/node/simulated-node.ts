@@ -66,7 +66,8 @@ export class SimulatedNode {
   #process: Process | null = null;
   #starts = 0;
   /**
-   * When each software version last ran on this node. The key is the highest feature level that the version supports.
+   * When each software version last ran on this node. A version is identified by the highest feature level (version of
+   * the wire and storage formats) that it supports.
    */
   readonly #ranUntilMs = new Map<number, number>();
   #directories = 0;
@@ -114,8 +115,8 @@ export class SimulatedNode {
   }
 
   /**
-   * True in two cases: the node needs a snapshot, because the leader has compacted the entries that it lacks; or the
-   * node's Raft core has not started yet, for example after the node has lost all its data.
+   * True if the node needs a snapshot, because the leader has compacted entries that the node lacks. Also true while
+   * the process runs but its Raft core has not started yet, for example after the node has lost all its data.
    */
   get isBehind(): boolean {
     return this.running !== null && (this.running.core?.isBehind ?? true);

@@ -1,7 +1,7 @@
 /**
- * Creates the clients of a simulation run. They run on a few machines. The clients of a machine share one SDK instance,
- * to detect responses that the SDK delivers to the wrong client. Some machines can reach only one or two nodes, so
- * those nodes must forward their requests to the leader.
+ * Creates the clients of a simulation run, on a few simulated machines. The clients of a machine share one SDK
+ * instance, which tests that the SDK delivers each response to the right client. Some machines can reach only one or
+ * two nodes, so those nodes must forward the requests to the leader.
  */
 import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
@@ -30,7 +30,9 @@ const PINNED_PERCENT = 50;
 const READER_PERCENT = 25;
 /** The percentage of client machines that use sessions. The others test the behaviour without sessions. */
 const SESSIONS_PERCENT = 60;
-/** The session TTLs to choose from. The short TTLs test expiry during a failover, and last-moment renewal. */
+/**
+ * The session TTLs to choose from. With the short ones, sessions expire during failovers or are renewed just in time.
+ */
 const SESSION_TTLS_MS = [400, 1_500, 60_000] as const;
 /** The number of client machines that run a `LeaseHolder`. */
 const HOLDERS = 2;

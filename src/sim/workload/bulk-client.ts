@@ -20,7 +20,7 @@ import type { Pace } from './recording/recorded-client.ts';
 import { ClientLoop } from './recording/client-loop.ts';
 
 const KEYS = 160;
-/** The maximum number of puts in one transaction. It is below the limit of 128 operations, to allow for other steps. */
+/** The most puts in one transaction. A transaction may have 128 operations, so this leaves room for other steps. */
 const PUTS_MAX = 120;
 const PAUSE_MS_MAX = 800;
 const TTLS_MS = [300, 1_500] as const;

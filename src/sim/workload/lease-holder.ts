@@ -1,8 +1,7 @@
 /**
- * A client that holds one lease after another and checks that no lease expires early. A lease must last for its TTL,
- * counted from when its last successful renewal was sent, on the simulator's clock and not on a node's clock. The
- * client renews early or at the last moment, detaches keys, revokes the lease, or stops renewing and waits for the keys
- * to be deleted.
+ * A client that holds one lease after another and checks that no lease expires early. A lease must last for its TTL
+ * from the moment when its last successful renewal was sent. The check uses the simulator's exact time. At random, the
+ * client renews early or at the last moment, detaches keys, revokes the lease, or lets the lease expire.
  *
  *   grant ─► put keys with the lease ─► renew, renew, … ─► stop ─► the keys are deleted together and not too early
  *
@@ -25,8 +24,8 @@ const KEYS = ['a', 'b', 'c', 'd'] as const;
 /** Some renewals race with the lease's expiry: they are sent within this many milliseconds before or after it. */
 const LAST_MOMENT_MS = 60;
 /**
- * To detect early expiry, the client sometimes reads a lease's keys just before the lease should expire: between 1 ms
- * and this many milliseconds before.
+ * To detect early expiry, the client sometimes reads a lease's keys up to this many milliseconds before the lease
+ * should expire.
  */
 const CLOSE_MS = 8;
 

@@ -75,7 +75,7 @@ export class Prober {
     const endMs = kernel.now() + timeoutMs;
     const unique = `${this.#machine.host}.${this.#probes}`;
     const caller = new RecordedCaller(unique, driver, this.#recording);
-    // Each prober has its own key, so that probes do not conflict with other clients' writes.
+    // Each prober writes its own key, so that probes do not overwrite the values of other clients.
     const key = `h/${this.#node.id}`;
     const operation: Operation = {
       type: 'put',

@@ -1,7 +1,8 @@
 /**
  * A client that watches a key range and records all notifications, which laws/service/watches.ts checks after the run.
- * The client speaks the wire protocol directly instead of using the SDK, so that it can delay its flow-control credit
- * and switch nodes at random. After each reconnect it resumes after the last revision that it received completely.
+ * The client speaks the wire protocol directly instead of using the SDK. It can therefore switch nodes at random, and
+ * delay the flow-control messages ("credit") that let a node send more. After each reconnect it resumes after the last
+ * revision that it received completely.
  */
 import type { KeyRange, Revision } from '../../kv/contract/operation.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';

@@ -59,8 +59,8 @@ export class PromiseBeforeFsync implements Law {
 
   /**
    * Checks that a follower's disk has the entries that the follower acknowledges, up to index `match`. Returns an error
-   * text, or null if the check passes. The entry at `match` is compared with the leader's entry only while the leader
-   * still leads the message's term, because afterwards the leader's log may have changed.
+   * text, or null if the check passes. If the receiver is still the leader of the message's term, both nodes must also
+   * have the same entry at `match`. A former leader is not compared, because its log may have changed.
    */
   #brokenAck(sender: NodeShadow, message: Message, match: number): string | null {
     const held = sender.disk.log.termAt(match);

@@ -13,7 +13,10 @@ import type { NodeShadow, ShadowLogs } from './shadow-logs.ts';
 export class CommitHistory {
   readonly #shadows: ShadowLogs;
   readonly #terms: Term[] = [];
-  /** For each term, the highest index committed in it. A commit belongs to the term of the first node to report it. */
+  /**
+   * For each term, the highest index committed in it. An entry counts as committed in the current term of the node that
+   * first reports the commit.
+   */
   readonly #highest = new Map<Term, LogIndex>();
   #claimant: MemberId | null = null;
   #committedIn: Term | null = null;

@@ -1,7 +1,7 @@
 /**
- * Determines which voters must store an entry before it may be committed. They are the voters of the last committed
- * membership at or before the entry (Raft §6). A joint membership entry needs a majority of both the old and the new
- * voters. Later entries need only the new voters, because the old voters have agreed to their removal.
+ * Determines the voters of which a majority must store an entry before it may be committed. They come from the last
+ * committed membership at or before the entry (Raft §6). A joint membership entry needs a majority of both the old and
+ * the new voters. Later entries need only the new voters, because the old voters have agreed to the change.
  *
  *   log index   … 7     8 (joint membership)    9      10 (final membership)
  *   voters      ABC     ABD and ABC             ABD    ABD
@@ -28,9 +28,9 @@ export class Electorate {
   }
 
   /**
-   * Reads the cluster's initial voters from the log of a starting node. They can differ from the voters passed to the
-   * constructor. If a node's data directory is damaged before the cluster has formed, the node gets a new directory and
-   * therefore a new member id.
+   * Reads the cluster's initial voters from the log of a starting node. They replace the voters passed to the
+   * constructor, which may be out of date: a node gets a new member id if its data directory is damaged before the
+   * cluster has formed.
    */
   started({ memberships: [first] }: DurableState): void {
     if (first?.index === 0) this.#founders = first.membership;
@@ -42,8 +42,8 @@ export class Electorate {
   }
 
   /**
-   * Returns the sets of voters that must each have the entry at `index` on a majority of their disks. There are two
-   * sets (new and old voters) for a joint membership entry, and one set for any other entry.
+   * Returns the sets of voters that commit the entry at `index`. In each set, a majority must have the entry on disk. A
+   * joint membership entry has two sets (new and old voters); any other entry has one.
    */
   halvesFor(index: LogIndex): readonly (readonly MemberId[])[] {
     const last = this.#committedIn(0, index).at(-1);

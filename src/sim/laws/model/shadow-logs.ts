@@ -27,7 +27,9 @@ export class NodeShadow {
   ledTerm: Term = 0;
   /** The value of `incarnation` (the count of process starts) when the node was last seen as leader. */
   ledIncarnation = 0;
-  /** Describes how the data found at the last start differed from what was written; null if nothing was lost. */
+  /**
+   * An error text if the node's disk did not contain what the node had written when it last started. Otherwise null.
+   */
   loss: string | null = null;
   /** The term and vote that were certainly on the disk before the last start. */
   durableBefore: HardState = { term: 0, votedFor: null };
@@ -106,9 +108,9 @@ export class NodeShadow {
   }
 
   /**
-   * Whether the node has replaced its whole log with a snapshot that ends at `base`. `found` and `terms` describe what
-   * the node found on its disk when it started. Three conditions must hold: the old log lacked the entry `base`, the
-   * new log has no entries after `base`, and term and vote are unchanged.
+   * Whether the restarted node has replaced its whole log with a snapshot that ends at `base`. `found` is the term and
+   * vote on its disk, and `terms` lists the term of each entry. Three conditions must hold: the old log lacked the
+   * entry `base`, the new log has no entries after `base`, and term and vote are unchanged.
    */
   #isBegunAnew(found: HardState, terms: readonly Term[], base: Position): boolean {
     const { disk } = this;

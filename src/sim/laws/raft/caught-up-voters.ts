@@ -1,8 +1,7 @@
 /**
  * Invariant: a learner becomes a voter only after it has caught up (dissertation §4.2.1). It must have stored every
- * entry that the leader knew to be committed two seconds earlier. The leader itself is stricter: every half second it
- * compares its learners with the commit index of the previous comparison. This check allows two seconds, because the
- * leader's clock may be slow.
+ * entry that the leader knew to be committed two seconds earlier. The leader itself allows a lag of only about half a
+ * second. This check is more lenient, because the leader's clock may be slow.
  *
  * The rule protects availability, not data. A majority that includes a lagging new voter cannot commit anything until
  * that voter has received the rest of the log.
@@ -19,9 +18,8 @@ import type { ShadowLogs } from '../model/shadow-logs.ts';
 const LAG_MS = 2_000;
 const SAMPLE_MS = 100;
 /**
- * Keeps process pauses from counting towards `LAG_MS`, because a paused leader cannot check its learners. If more than
- * `GAP_MS` passes between two event-loop iterations, the node is taken to have been paused, and its running time
- * (`awakeMs`) grows by only `GAP_MS`.
+ * If two event-loop iterations of a node are further apart than this, the excess time counts as a process pause. The
+ * check excludes pauses when it measures how far a learner lags, because a paused leader cannot check its learners.
  */
 const GAP_MS = 100;
 
@@ -37,7 +35,10 @@ class Known {
   awakeMs = 0;
   /** Samples of the leader's commit index, oldest first. Only one sample older than `LAG_MS` is kept. */
   readonly samples: Sample[] = [];
-  /** The highest index that was ever on this node's disk. Later data loss is ignored: the leader cannot know of it. */
+  /**
+   * The highest index that was ever on this node's disk. It stays the same if the disk later loses data, because the
+   * leader cannot know of that loss.
+   */
   stored: LogIndex = 0;
 }
 

@@ -6,8 +6,8 @@
  * majority that was counted wrongly. It also detects a node that starts with a stored commit index that the cluster
  * never reached; that node would serve uncommitted data.
  *
- * A voter whose disk was wiped still counts with the entries that it had, because the node rejoins under a new member
- * id. In the example, an entry is shown as index@term.
+ * After a voter's disk is wiped, the node rejoins under a new member id. The check still counts the old member id as
+ * having its former entries. In the example, an entry is shown as index@term.
  *
  *   disks   n1 1@1 2@1 3@1    n2 1@1 2@1    n3 1@1
  *   n1 sends commit 2       allowed: n1 and n2 have 2@1
@@ -48,8 +48,8 @@ export class CommittedOnQuorum implements Law {
   }
 
   /**
-   * Checks that a quorum has stored the newest committed entry and each newly committed membership entry. The entries
-   * in between need no check, because of Log Matching.
+   * Checks that a quorum has stored the newest committed entry and each newly committed membership entry. By Log
+   * Matching, a node that has one of these entries also has all earlier entries.
    */
   #judge(nowMs: number): void {
     const { lastIndex } = this.#history;

@@ -22,8 +22,8 @@ export interface MessageBudgetOptions {
   /** The number of nodes that may join the cluster in addition to its initial nodes. @default 0 */
   readonly others?: number;
   /**
-   * Keeps a long quiet period from hiding a later flood: the nodes can save up unused messages for at most this many
-   * milliseconds. If 240 messages a second are allowed, a window of 2,000 ms caps the budget at 480 messages.
+   * Caps the budget of messages that the nodes may send, so that a long quiet period cannot hide a later flood. The cap
+   * is the number of messages allowed in this many milliseconds: at 240 messages a second, 2,000 ms give a cap of 480.
    * @default 2_000
    */
   readonly windowMs?: number;

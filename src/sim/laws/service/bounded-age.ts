@@ -8,8 +8,9 @@ import { lowerBoundOf } from '../../linearizability/replay/lower-bound.ts';
 import { LawBroken, type Law, type Observation } from '../model/law.ts';
 
 /**
- * `#trueAgeMs` refines its estimate in a loop, and stops when an iteration adds less than this many milliseconds. Each
- * iteration adds at most 0.95 times as much as the previous one, so the remaining error is below 20 times this value.
+ * The loop in `#trueAgeMs` stops when an iteration adds less than this many milliseconds to its estimate. The slowest
+ * simulated clock loses 95 % of the time, so each iteration adds at most 0.95 times as much as the previous one. The
+ * remaining error is therefore below 20 times this value.
  */
 const CLOSE_ENOUGH_MS = 0.01;
 

@@ -33,15 +33,15 @@ export interface LeaseTimes {
 
 export const LATE_MS_MAX = 1_000;
 /**
- * If two consecutive commits are further apart than this, the gap counts as time without a leader. While leases exist,
- * a working leader commits an entry with its current time at a fixed interval. This value covers that interval, plus a
- * disk sync and a round trip.
+ * A gap between two commits that is longer than this counts as time without a leader. While leases exist, a working
+ * leader commits a timestamp entry at a fixed interval. This value is larger than that interval plus a disk sync and a
+ * round trip.
  */
 const QUIET_MS_MAX = 400;
 
 /**
- * A lease's time to live and the time of its last grant or renewal. `atMs` is simulator time. `ledMs` is the same
- * moment on a clock that runs only while the cluster has a working leader and no faults (`LedTime`).
+ * A lease's time to live, and the time of its last grant or renewal on two clocks. `atMs` is the simulator's time.
+ * `ledMs` counts only the time in which the cluster had a working leader and no faults (see `LedTime`).
  */
 interface Renewed {
   readonly ttlMs: number;

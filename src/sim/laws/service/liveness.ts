@@ -68,8 +68,8 @@ export class Liveness {
   /** The highest index that any node has applied, and when that index was first reached. */
   #top = { applied: 0, atMs: 0 };
   /**
-   * The leader and its term, which must stay the same until the next fault. null until `leaderWithinMs` has passed
-   * since the faults ended.
+   * The leader that was elected after the faults ended, and its term. Both must stay the same until the next fault.
+   * null until the election deadline (`leaderWithinMs`) has passed.
    */
   #stable: { readonly term: number; readonly leader: MemberId } | null = null;
 
@@ -77,7 +77,7 @@ export class Liveness {
     this.#options = options;
   }
 
-  /** Reports that the nodes in `core` have no faults from now on. Nothing is required of the other nodes. */
+  /** Reports that the nodes in `core` have no faults from now on. The liveness checks apply only to these nodes. */
   healed(core: readonly MemberId[], nowMs: number): void {
     this.#healedAtMs = nowMs;
     this.#core = core;

@@ -36,7 +36,10 @@ export class LockBook {
     this.#now = now;
   }
 
-  /** What the clients have learnt so far. Read it before sending a request, and pass it as `before` with the answer. */
+  /**
+   * What the lock's clients have learnt from answers so far. A client saves this value before it sends a request. When
+   * it reports the answer to this class, it passes the saved value as the argument `before`.
+   */
   get known(): Known {
     return this.#known;
   }

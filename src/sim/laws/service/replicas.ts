@@ -118,8 +118,8 @@ function numberOf({ session, sequence, operation }: Request, reply: Reply | unde
 }
 
 /**
- * Error codes that reject a request's session or sequence number rather than its operation. A session does not store
- * replies with these codes.
+ * The error codes of replies that a client session does not store. These errors reject the request's session or
+ * sequence number, so its operation is never executed.
  */
 const NOT_KEPT: ReadonlySet<string> = new Set([
   'SESSION_EXPIRED',
@@ -134,15 +134,15 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
  * keep from any given revision on.
  */
 class EventCounts {
-  /** For each revision, an upper bound for the total number of events in all earlier revisions. */
+  /** Maps a revision r to an upper bound on the number of change events in all revisions below r. */
   readonly #below = new Map<Revision, number>();
   #revision: Revision = 1;
   #total = 0;
 
   /**
-   * Updates the event counts after a log entry was applied. One entry may create several revisions, but the state
-   * machine reports only the total number of events. So only the count before the entry's first revision is exact. The
-   * counts before its later revisions are upper bounds, which rely on each revision having at least one event.
+   * Updates the counts of change events after a log entry was applied. One entry may create several revisions, but the
+   * state machine reports only its total number of events. So the count before the entry's first revision is exact. For
+   * each later revision this method stores an upper bound, using the fact that every revision has at least one event.
    */
   after({ revision, history }: StateMachine): void {
     this.#below.set(this.#revision + 1, this.#total);

@@ -16,8 +16,8 @@ const EVERY_NODE = 'every node serves after healing';
 export class Service {
   readonly #withinMs: number;
   /**
-   * For each node of the healthy majority, when it last answered a probe request or, if later, when the majority
-   * formed. The node must answer its next probe within `#withinMs` of this time.
+   * For each node of the healthy majority, the time at which it last answered a probe request. Until its first answer,
+   * the time at which the majority formed. The node must answer the next probe within `#withinMs` of this time.
    */
   readonly #wellSinceMs = new Map<string, number>();
 

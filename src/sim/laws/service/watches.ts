@@ -18,7 +18,7 @@ import type { WatchEvent } from '../../../wire/messages/watch-events.ts';
 import type { TimedEntry } from './lease-times.ts';
 import { LawBroken } from '../model/law.ts';
 
-/** One notification that a watch has received. In a batch, `events` is the events as text (see `wordsOf`). */
+/** One notification that a watch has received. A 'batch' holds the events of one revision, formatted by `wordsOf`. */
 export type WatchSight =
   /** The watch begins at this revision. */
   | { readonly type: 'from'; readonly revision: Revision }
@@ -136,9 +136,9 @@ export function revisionsOf(log: readonly TimedEntry[], sessionLimits: SessionLi
 }
 
 /**
- * Returns the state at `revision` by applying that revision's changes to `before`. The check normally reads the state
- * from the state machine, but cannot if the log entry that created the revision also compacted it. This is the only
- * place where the check trusts the state machine's own list of changes.
+ * Returns the state at `revision` by applying that revision's changes to `before`. This is the fallback for a revision
+ * that can no longer be read, because the same log entry created and compacted it. Only here does the watch check trust
+ * the state machine's own list of changes.
  */
 function changedState(
   { changes }: StateMachine,

@@ -34,7 +34,7 @@ export function behind(prefix: string): string | null {
   return last < 0 ? null : kept.slice(0, last) + String.fromCharCode(kept.charCodeAt(last) + 1);
 }
 
-/** Formats a revision as 16 digits. The store appends them to the key of a ticket (a lock waiter's key). */
+/** Formats a revision as 16 digits. The store appends these digits to a lock waiter's key (its "ticket"). */
 export function ticketDigits(revision: number): string {
   return revision.toString().padStart(16, '0');
 }

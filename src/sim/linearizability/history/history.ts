@@ -28,8 +28,8 @@ export interface Interval {
   readonly callId: number;
   readonly callMs: number;
   /**
-   * When the answer arrived; Infinity if and only if the outcome is unknown. An operation that is called exactly at
-   * this time counts as concurrent with this operation.
+   * When the answer arrived; Infinity if and only if the outcome is unknown. If another operation starts at exactly
+   * this time, the two count as concurrent.
    */
   readonly returnMs: number;
 }

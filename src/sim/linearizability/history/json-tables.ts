@@ -147,7 +147,7 @@ const reads = {
   past: { revision: number, read: union<'type', PresentQuery>('type', { get, scan }), filter: noFilter },
 };
 
-/** `Operand` with a separate union member for each `type`, as the `union` helper requires. */
+/** The type `Operand`, rewritten so that each union member has a single `type` value. The `union` codec needs this. */
 type OperandForm =
   | Extract<Operand, { readonly type: 'value' | 'lease' }>
   | { readonly type: 'version'; readonly number: number }

@@ -16,8 +16,8 @@ export type FencedInput = Extract<KeyspaceInput, { readonly fence: unknown }>;
 type FenceInput = Extract<KeyspaceInput, { type: 'fenceSet' | 'fenceRemove' }>;
 
 /**
- * Checks whether the write could have passed its fencing-token checks in this state, and returns null if not. Otherwise
- * returns the state, updated with what the accepted token reveals: the create revision of the lock holder's key.
+ * Returns null if the write cannot have passed its fencing-token checks in this state. Otherwise returns the new state.
+ * An accepted token is the create revision of the lock holder's key, so the new state records that revision.
  */
 export function passing(
   keys: readonly string[],
@@ -30,8 +30,8 @@ export function passing(
 }
 
 /**
- * Checks whether the write could have failed with a FENCED error that names `current` as the valid fencing token, and
- * returns null if not. Otherwise returns the state, updated with the create revisions that the error reveals.
+ * Checks a FENCED error, which reports `current` as the valid fencing token. Returns null if the write cannot fail with
+ * that error in this state. Otherwise returns the state, updated with the create revisions that the error reveals.
  */
 export function barring(
   keys: readonly string[],

@@ -28,7 +28,8 @@ export type KeyspaceInput =
       readonly conditions: readonly Condition[];
       readonly returnPrevious: boolean;
       /**
-       * The deleted key range as strings, to find the fencing tokens it needs. An `end` of null means no upper bound.
+       * The deleted key range as strings. The model uses it to find the locks that protect these keys. An `end` of null
+       * means no upper bound.
        */
       readonly range: { readonly start: string; readonly end: string | null };
       readonly fence: FenceChoice;

@@ -2,8 +2,8 @@
  * The state of the keyspace model: a group of keys, their leases, and the prefixes that require a fencing token. A
  * state is immutable; each operation creates a new state.
  *
- * The expiry of a lease without keys changes no key. So the search does not order such an expiry among the operations;
- * the model marks the lease as gone only when an answer shows that it is gone.
+ * If a lease has no keys, its expiry changes no key, so the search does not treat that expiry as an operation. Instead,
+ * the model marks such a lease as gone when an answer first reports that it is gone.
  */
 import { NO_FENCES } from '../history/fenced-lines.ts';
 import type { Fences } from '../history/fenced-lines.ts';
@@ -20,8 +20,8 @@ export interface KeyspaceState {
 }
 
 /**
- * Tracks which leases exist. `bits` assigns one bit to each lease id, and `gone` has the bits of the leases that do not
- * exist. The search compares states as strings, and a bit mask gives equal sets of leases the same string.
+ * Tracks which leases exist. `bits` assigns one bit to each lease id. In the mask `gone`, that bit is set if the lease
+ * does not exist. A mask is used because the search compares states as strings, and equal sets give equal masks.
  */
 interface Leases {
   readonly bits: ReadonlyMap<bigint, bigint>;

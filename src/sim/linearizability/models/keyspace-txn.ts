@@ -3,8 +3,8 @@
  *
  * The model does not always know a key's revision, so it cannot always evaluate a condition on that revision. If the
  * client got an answer, the model takes the branch that the answer names. Without an answer, the model assumes that the
- * condition held. The search also tries the case that an unanswered transaction never ran. That case is equivalent to a
- * failed condition, provided that the `otherwise` branch does not write.
+ * condition held. The opposite case is covered too, because the search also tries leaving the transaction out. That has
+ * the same effect as a failed condition, provided that the `otherwise` branch does not write.
  */
 import type { Compare, Revision } from '../../../kv/contract/operation.ts';
 import { UNSTATED } from '../history/history.ts';
@@ -92,8 +92,9 @@ function bears(output: KeyspaceOutput, revision: Revision): boolean {
 }
 
 /**
- * Checks a TXN_FAILED answer. After the earlier steps have run, the step at the path `at` must be able to fail with
- * `cause`. Returns the state without the transaction's changes, or null if the failure is impossible.
+ * Checks a TXN_FAILED answer, which names the failed step (`at`) and its error (`cause`). The model runs the earlier
+ * steps and checks that the named step can then fail with that error. Returns the state without the transaction's
+ * changes, or null if the failure is impossible.
  */
 function refusedTxn(
   state: KeyspaceState,
@@ -101,7 +102,7 @@ function refusedTxn(
   { at, cause }: FailedOutput,
   steps: Steps,
 ): KeyspaceState | null {
-  // Accept DUPLICATE_KEY (the transaction writes a key twice) unchecked. The log-replay checker verifies this error.
+  // Always accept a DUPLICATE_KEY error (the transaction wrote a key twice). The replay checker verifies that error.
   if (cause.type === 'duplicate') return state;
   const path = [...at.matchAll(/(do|otherwise)\[(\d+)\]/gu)];
   let met: KeyspaceState = state;
@@ -138,8 +139,8 @@ export function unheardTxn(state: KeyspaceState, input: TxnInput, steps: Steps):
 }
 
 /**
- * Selects the branches of an unanswered transaction and appends their steps to `changes`, in order. Returns the state,
- * updated with any revisions that the conditions imply.
+ * Selects the branches of a transaction that got no answer, and appends their steps to `changes` in order. A condition
+ * on a revision that the model does not know is assumed to hold. Returns the state with such revisions filled in.
  */
 function plan(state: KeyspaceState, input: TxnInput, changes: KeyspaceInput[]): KeyspaceState {
   const succeeded = input.when.every((compare) => holds(state, compare) !== false);

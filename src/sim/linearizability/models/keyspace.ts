@@ -166,8 +166,8 @@ function answeredIncrement(
 }
 
 /**
- * Checks a page of a scan. The page must begin at the start of the range, have no gap and respect the client's limit.
- * It may end early at the node's own limit, but must then have at least one record and set `more`.
+ * Checks one page of a scan result. The page must begin at the start of the range, have no gap and respect the client's
+ * limit. A node may cut a page short at its own size limit. Such a page must have at least one record and set `more`.
  */
 function answeredScan(
   keys: readonly string[],

@@ -1,7 +1,7 @@
 /**
  * The state of one key in the linearizability search. The search does not rely on the order of revisions; it treats a
- * revision only as the label of a change. It learns a revision from the answer to the write or, failing that, from the
- * first read. All later answers must report the same revision.
+ * revision only as the label of a change. It learns a write's revision from the answer to that write. If the write got
+ * no answer, it learns the revision from the first read of the key. All later answers must report the same revision.
  *
  *   put answered with revision 7   modified 7, created 7, version 1
  *   put without an answer          modified ?, created 7, version 2

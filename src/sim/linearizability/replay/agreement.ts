@@ -53,8 +53,8 @@ export function sameOperation(a: Operation, b: Operation): boolean {
 
 /** Returns a text that identifies the operation's content, for use as a map key. */
 export function operationName(operation: Operation): string {
-  // Read the original value through `this`: JSON.stringify calls `Buffer.toJSON` on a value before the replacer sees
-  // it.
+  // Read the value from `this`, not from the replacer's second argument. JSON.stringify has already converted that
+  // argument with `Buffer.toJSON`.
   return JSON.stringify(operation, function plain(this: Readonly<Record<string, unknown>>, name: string) {
     const part = this[name];
     if (part instanceof Uint8Array) return bytesText(part);
@@ -183,10 +183,9 @@ export function agreeOnAnswer(replay: Replay, query: Query, told: QueryResult): 
 }
 
 /**
- * If a read-only transaction failed with COMPACTED, returns the oldest readable revision (`floor`) that the error
- * names; otherwise null. The replay cannot work this value out itself: a compaction creates no revision, so a read at
- * the same revision may have run before or after it. So the replay trusts the error, and floors.ts checks separately
- * that a compaction really set that floor.
+ * Returns the oldest readable revision (the "floor") that a read-only transaction reports in its COMPACTED error; null
+ * for any other result. The replay checker has to trust this value: a compaction creates no revision, so the log does
+ * not show whether it ran before or after the read. floors.ts checks that some compaction really set this floor.
  */
 function floorTold(told: QueryResult): Revision | null {
   if (told.type !== 'failure' || told.failure.code !== 'TXN_FAILED') return null;

@@ -111,10 +111,9 @@ function claimChange({ write, reply }: AckedWrite, slot: Slot | null, findings: 
 }
 
 /**
- * Finds the log's request for an acknowledged write that created no revision, and assigns the write to it. Returns
- * false if there is no such request. Operation, revision and reply must all match. The reply is needed because leases,
- * fences and compactions change the state without creating a revision, so equal requests at one revision can get
- * different replies.
+ * Matches an acknowledged write that created no revision with its request in the log. Returns false if no request has
+ * the same operation, revision and reply. The reply is compared because equal requests can get different replies at the
+ * same revision: leases, fences and compactions change the state without creating a revision.
  */
 function claimQuiet({ write, reply }: AckedWrite, quiet: ReadonlyMap<string, Slot[]>): boolean {
   const equal = quiet.get(quietName(write.operation, reply)) ?? [];
@@ -146,13 +145,12 @@ function refuteQuiet(
 }
 
 /**
- * Checks that a client sent each request in the log that no acknowledged write accounts for. Such a request must match
- * a write whose outcome the client never learned. Otherwise it is a violation, unless a node made the request itself,
- * as the leader does for a compaction.
+ * Checks the log's requests that remain after all acknowledged writes are matched. Each must match a client write whose
+ * outcome is unknown. The exceptions are requests that nodes issue themselves, such as compactions.
  *
- * Requests are matched in log order. Among identical writes, the one that started first is chosen. That choice never
- * causes a false violation: a write only has to come after the operations that finished before it started, so the
- * earliest write is allowed at every log position at which a later one is.
+ * Requests are matched in log order. If several identical writes match, the one that started first is chosen. This
+ * cannot cause a false violation. A write only has to follow the operations that returned before it started, so the
+ * earliest write has the fewest ordering constraints.
  */
 export function claimUnknown(
   history: History,

@@ -44,8 +44,8 @@ function isJustified(
 ): boolean {
   if (query.type === 'txn') {
     if (failure.code !== 'TXN_FAILED') return false;
-    // `compareRead` has verified which step failed and why, but it trusted the oldest readable revision (`floor`) that
-    // a COMPACTED error reports. Check here that a compaction really set that value.
+    // A COMPACTED error reports the oldest readable revision (`floor`). Check that a compaction in the log really set
+    // that value. `compareRead` has already verified the rest of the transaction's error.
     return failure.cause.code !== 'COMPACTED' || floors.wasSet(failure.cause.floor, revision);
   }
   if (query.type !== 'past') return false;

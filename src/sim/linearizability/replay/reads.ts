@@ -1,4 +1,4 @@
-/** Checks the reads that got an answer: their data against the replayed log, their consistency level and revision. */
+/** Checks each answered read: its data must match the replayed log, and its level and revision must be as requested. */
 import type { Revision } from '../../../kv/contract/operation.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
 import { MalformedHistory } from '../history/assumptions.ts';
@@ -17,7 +17,7 @@ export interface AnsweredRead {
   readonly answer: Answer;
   /**
    * The revision of the returned data: the node's current revision, or the earlier revision that the read asked for.
-   * null if the read failed, except for a read-only transaction, whose failure also has a revision.
+   * null if the read failed. A read-only transaction always has the node's current revision, even if it failed.
    */
   readonly shown: Revision | null;
 }

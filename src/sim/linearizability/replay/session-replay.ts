@@ -11,7 +11,10 @@ interface Session {
   readonly ttlMs: number;
   deadlineMs: number;
   acknowledgedThrough: number;
-  /** The sequence numbers that can no longer be applied: they were applied already, or a `resolve` ruled them out. */
+  /**
+   * The sequence numbers of writes that must not be applied any more. Either the write was already applied, or a
+   * `resolve` request (a client's query for the outcome) was answered with "never applied".
+   */
   readonly settled: Set<number>;
 }
 

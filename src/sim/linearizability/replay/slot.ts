@@ -11,7 +11,7 @@ export interface Slot {
   readonly operation: Operation;
   readonly reply: Reply;
   readonly position: number;
-  /** True if the request has created a revision. */
+  /** True if the request changed a key and so created a new revision of the store. */
   readonly changed: boolean;
   /** The recorded client operation that sent this request; null until a matching operation is found. */
   owner: ClientOperation | null;

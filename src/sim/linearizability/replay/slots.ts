@@ -13,8 +13,8 @@ import type { Findings } from './violation.ts';
 export interface Replayed {
   readonly slots: Slot[];
   /**
-   * The leases that deleted keys when they ended, each with its position in the linearization order. Lists only the
-   * leases that expired, or whose revocation the history does not record.
+   * The lease expirations that deleted keys, each with its position in the linearization order. A revocation that
+   * deleted keys is listed too, if the history of client operations does not record revocations.
    */
   readonly leaseEnds: readonly LeaseEnd[];
   /** The final revision. It can exceed the revision of the last client request, because lease expiry deletes keys. */
@@ -49,9 +49,9 @@ export function positionSeenAt(revision: number): number {
 }
 
 /**
- * Replays the log, and compares each read with the state at the read's revision. `isRecorded` returns whether the
- * history records a given kind of lease operation. Lease operations of other kinds are executed, but are left out of
- * the returned requests (`slots`).
+ * Replays the log, and compares each read with the state at the read's revision. Some clients do not record their lease
+ * operations, and `isRecorded` returns false for those kinds. The replay executes such operations but leaves them out
+ * of the returned list of requests (`slots`).
  */
 export function replayLog(
   log: CommittedLog,

@@ -24,8 +24,8 @@ export class Archive {
 
   /**
    * Whether a membership change is in progress: its entry is uncommitted, or the membership is joint. The simulator
-   * damages no data meanwhile. A quorum may need both old and new voters, so losing a data directory could stop the
-   * cluster permanently, as with any Raft implementation.
+   * damages no data during a change. A quorum then needs a majority of both the old and the new voters, so the loss of
+   * one data directory could stop any Raft cluster permanently.
    */
   get isChanging(): boolean {
     return this.#changeAt > this.#committed.length || (this.#membership?.outgoing ?? []).length > 0;
@@ -47,9 +47,9 @@ export class Archive {
   }
 
   /**
-   * Records the membership information in a node event, and returns the event. For a `started` event, prepends the
-   * entries that the node has compacted, so that the checks see the whole log. The archive has these entries, because
-   * they were applied before they were compacted.
+   * Records any membership that a node event contains, and returns the event. If the event is `started`, its `entries`
+   * lack the entries that the node has compacted. This method prepends them from the archive of committed entries, so
+   * that the invariant checks see the whole log.
    */
   completed(observation: Observation): Observation {
     if (observation.type === 'persist') {

@@ -7,9 +7,10 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { Plan } from '../plan/plan.ts';
 
 /**
- * The time allowed for a node to join as a voter. It covers three delays. The node asks to join once a second. A node
- * with a new data directory can replace its old member id only after that id has been absent for five seconds. After
- * the node has caught up, the leader checks it twice, half a second apart.
+ * The time allowed for a node to join as a voter. It covers three delays:
+ * - The node asks to join only once a second.
+ * - A node with a new data directory must wait until its old member id has been absent for five seconds.
+ * - The leader checks twice, half a second apart, that the node has caught up.
  */
 const STEPS_MS = 10_000;
 

@@ -26,8 +26,8 @@ export class ServiceAudit {
   readonly #withinMs: number;
   readonly #probers: ReadonlyMap<SimulatedNode, Prober>;
   /**
-   * The processes of the current healthy majority. Storing processes rather than nodes makes a restart count as a new
-   * majority, which resets the deadlines for answering probe requests.
+   * The processes of the healthy nodes that currently form a majority. Whenever this list changes, the deadlines for
+   * answering probe requests start again. The list holds processes instead of nodes so that a restart changes it too.
    */
   #well: readonly SimulatedNode['running'][] = [];
   #isOver = false;
@@ -91,9 +91,9 @@ export class ServiceAudit {
 }
 
 /**
- * Returns a majority of healthy nodes that can all reach each other, or an empty list if there is none. Every other
- * running node must be either fully connected to this group or fully cut off from it, in both directions. Otherwise the
- * list is empty as well; partial connectivity is tested in test/property/sim instead.
+ * Returns a majority of healthy nodes that can all reach each other, or an empty list if there is none. Also returns an
+ * empty list if another running node has only some of its links to and from this group. The tests in test/property/sim
+ * cover such partial connectivity.
  */
 function healthyMajority(
   nodes: readonly SimulatedNode[],

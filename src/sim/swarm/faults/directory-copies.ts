@@ -1,8 +1,8 @@
 /**
  * Saves copies of data directories, as a machine backup would, so that a fault can restore them later. A node cannot
- * detect such a rollback by itself. Its peers detect it, because they remember a higher count of the node's disk writes
- * than the copy contains (server/cluster/write-counts.ts). So a copy is restored only after every peer has stored such
- * a higher count.
+ * detect such a rollback by itself, but its peers can. Each peer remembers how many disk writes the node has made, and
+ * notices if that count goes down (server/cluster/write-counts.ts). So the simulator restores a copy only after every
+ * peer has stored a higher count than the one in the copy.
  */
 import type { MemberId } from '../../../raft/contract/types.ts';
 import { decodeIdentity, IDENTITY_FILE } from '../../../storage/directory/identity.ts';

@@ -13,8 +13,8 @@ import type { SimulatedNode } from '../../node/simulated-node.ts';
 /** The error codes with which a node exits if its software is too old for the formats that the cluster uses. */
 const TOO_OLD: ReadonlySet<string> = new Set(['FORMAT_UNSUPPORTED', 'PROTOCOL_MISMATCH']);
 /**
- * A downgraded member still counts as supporting its former feature level (format version) for this long, because a
- * leader with a slow clock may notice the downgrade late.
+ * A leader may notice late that a member was downgraded, especially if the leader's clock is slow. So for this long
+ * after a downgrade, the check still counts the member as supporting its former feature level (format version).
  */
 const UNNOTICED_MS = 20_000;
 

@@ -104,8 +104,8 @@ export class Nemesis {
         return this.#crash(node, harm.death);
       }
       case 'broken transfer':
-        // If the node is down, return before registering the disk handlers. The fault then never becomes active, so
-        // nothing would remove the handlers.
+        // A fault on a node that is down never becomes active, so its disk handlers would never be removed. Return
+        // before registering them.
         if (!node.isRunning) return false;
         active.watches.push(...breakTransfers(harm, this.#victims));
         this.#waitUntilBehind(active, lastIndexOf(node), () => this.#victims.revive(node));
@@ -207,8 +207,8 @@ export class Nemesis {
 
   #replaceByCopy(node: SimulatedNode, of: 'itself' | 'another'): boolean {
     const { nodes, mayDestroy, putBack } = this.#victims;
-    // Copy only from a running peer. A stopped peer might hold an old copy of this node's own directory. Restoring that
-    // copy would roll this node back without reporting the rollback through `putBack`.
+    // Take the directory of a running peer only. An earlier fault may have given a stopped peer an old copy of this
+    // node's directory. Copying it back would roll this node back without the invariant checks knowing (see `putBack`).
     const other = nodes.find((each) => each !== node && each.isRunning);
     const copy = of === 'itself' ? this.#copies.of(node) : (other?.disk.snapshot() ?? null);
     if (copy === null || !mayDestroy(node)) return false;

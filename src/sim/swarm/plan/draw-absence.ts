@@ -1,7 +1,7 @@
 /**
- * Adds a period to a run's fault schedule in which only a minority of the nodes has faults. Random faults overlap so
- * much that a majority is rarely healthy for long enough to check that it serves clients (laws/service/service.ts). So
- * half of the runs get such a period, at the end of one of their fault phases.
+ * Adds a period to a run's fault schedule in which only a minority of the nodes has faults. The check that a healthy
+ * majority serves clients (laws/service/service.ts) needs such a period. Random faults overlap too much to produce one
+ * often. Half of the runs get this period, at the end of one of their fault phases.
  */
 import type { RandomStream } from '../../kernel/random.ts';
 import { drawHarm } from './draw-harm.ts';

@@ -20,12 +20,12 @@ export const EXTRA_KINDS: readonly HarmKind[] = [
 /** The percentage of seeds that get each extra kind of fault. */
 const PERCENT = 30;
 /**
- * The percentage of seeds that get membership changes, and the percentage that get upgrades, in place of `PERCENT`.
- * They are lower because both kinds write membership entries to the log, and the simulator damages no data while such a
- * change is in progress. Most runs should test damaged data.
+ * Overrides `PERCENT` for membership changes and for upgrades, so that fewer seeds get these faults. Both write
+ * membership entries to the log, and the simulator damages no data while a membership change is in progress. Frequent
+ * changes would therefore leave too few runs that test damaged data.
  */
 const PERCENT_OF: { readonly [kind in HarmKind]?: number } = { 'other members': 15, 'other version': 15 };
-/** These faults start no earlier than this many milliseconds into the run, so that the cluster can form first. */
+/** The earliest start of the faults generated in this file, in milliseconds. It gives the cluster time to form. */
 const FOUNDED_MS = 3_000;
 
 /**

@@ -194,8 +194,8 @@ function drawFaults(
     ) {
       faults.push({
         atMs,
-        // Limit the duration so that the fault ends within the fault phase. The simulator could not cut a 'clog' fault
-        // short later: that fault delays messages, and a message's arrival time is fixed when the message is sent.
+        // Limit the duration now, so that the fault ends within the fault phase. A 'clog' fault, which delays messages,
+        // cannot be ended early at run time, because each message's arrival time is fixed when the message is sent.
         forMs: Math.min(1 + draws.below(lastsMs * 2), calmFromMs - atMs),
         harm: drawHarm(draws.pick(kinds), draws, size),
       });
@@ -223,8 +223,8 @@ function drawFounding(draws: RandomStream, all: readonly HarmKind[], size: numbe
     const kind = draws.pick(kinds);
     const whom = draws.below(size);
     const forMs = draws.between(1, 400);
-    // `death` is used only by a 'crash at step' fault, which crashes the node after a number of disk operations. That
-    // fault starts at time 0, because a later start would miss the few disk operations that form the cluster.
+    // Only the 'crash at step' fault below uses `death`. That fault crashes the node during one of its next disk
+    // writes. It starts at time 0, so that it hits the few writes with which the nodes form the cluster.
     const death = draws.pick(['kill', 'power cut'] as const);
     if (kind === 'crash at step')
       return { atMs: 0, forMs, harm: { kind, whom, death, steps: draws.between(1, 20) } };

@@ -42,8 +42,9 @@ export type Harm =
   | { readonly kind: 'isolate'; readonly whom: Whom; readonly way: 'both' | 'in' | 'out' }
   /**
    * Isolates the leader from its peers but not from its clients. The leader's clock runs slowly (at `rate`), so it
-   * steps down late. `companions` other nodes, too few for a majority, stay connected to the leader. The leader's disk
-   * is slow from `slowMs` before the isolation, so the leader has sent entries that it has not synced yet.
+   * steps down late. `companions` is the number of peers that stay connected to the leader; they are too few for a
+   * majority. The leader's disk becomes slow `slowMs` before the isolation, so the leader sends entries that it has not
+   * synced yet.
    */
   | {
       readonly kind: 'stale leader';
@@ -69,8 +70,8 @@ export type Harm =
       readonly clientsToo: boolean;
     }
   /**
-   * Delays the leader's messages to the nodes in `group` more and more, and then stops the leader gracefully. The
-   * leader transfers leadership, so its last messages arrive after the first messages of the new leader.
+   * Adds a growing delay to the leader's messages to the nodes in `group`, and then stops the leader gracefully. The
+   * stopping leader transfers its leadership. Its last messages then arrive after the new leader's first messages.
    */
   | {
       readonly kind: 'late farewell';
@@ -109,8 +110,8 @@ export type Harm =
     }
   /**
    * Simulates a disk that acknowledges syncs without performing them. After `steps` more stages of disk operations, the
-   * power fails and the newest write batches are lost. The disk loses `beyond` more batches than it could lose without
-   * the node detecting the loss. Never affects a majority of the nodes.
+   * power fails and the newest write batches are lost. A node can overlook the loss of a few batches, so the disk loses
+   * that many plus `beyond` more. Never affects a majority of the nodes.
    */
   | { readonly kind: 'lying disk'; readonly whom: Whom; readonly steps: number; readonly beyond: number }
   /**
@@ -128,8 +129,8 @@ export type Harm =
   /** Every `everyMs`, many clients send requests at the same moment: more than the nodes accept. */
   | { readonly kind: 'flood'; readonly everyMs: number }
   /**
-   * Some clients stay connected but receive nothing. `places` lists them by index, in a list of all client machines
-   * followed by all watcher machines.
+   * Some clients stay connected but receive nothing. `places` has the indexes of their machines. Client machines are
+   * numbered first, then watcher machines.
    */
   | { readonly kind: 'deaf clients'; readonly places: readonly number[] }
   /**

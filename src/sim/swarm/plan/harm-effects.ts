@@ -11,7 +11,7 @@ export function waits(harm: Harm): boolean {
 
 /**
  * Whether the fault affects the node `whom`. Most faults affect only their target, `node`. A 'short disk' fault (low
- * disk space) also affects as many other nodes as its `companions` field says, taken from the start of `nodes`.
+ * disk space) also affects the first `harm.companions` other nodes in `nodes`.
  */
 export function befalls<Node>(
   { fault: { harm }, node }: { readonly fault: Fault; readonly node: Node | null },
@@ -36,7 +36,10 @@ export function answersLost(harms: readonly Harm[]): number {
   return Math.max(0, ...shares);
 }
 
-/** Returns the rate and delay of duplicated client requests, from the last 'late copies' fault; null without one. */
+/**
+ * Returns the rate and delay of duplicated client writes, as set by the last 'late copies' fault in `harms`. Returns
+ * null if there is no such fault.
+ */
 export function lateCopies(harms: readonly Harm[]): CopyRate | null {
   return harms.findLast((harm) => harm.kind === 'late copies') ?? null;
 }

@@ -16,7 +16,9 @@ export interface HeavyLoad {
    * iterations delays other requests.
    */
   readonly turnMs: number;
-  /** Multiplies the size of frames to clients, so that a few frames fill the send buffer of a client that stalls. */
+  /**
+   * A factor for the size of frames to clients, so that a few frames fill the send buffer if a client stops reading.
+   */
   readonly socketScale: number;
   /** The free space that every disk reports; null if disks do not report it. */
   readonly freeBytes: number | null;

@@ -1,7 +1,8 @@
 /**
  * Sends requests, and records each request and its response in the history that the checkers verify. If the outcome of
  * a write is unknown, the client asks the cluster whether the write was applied. If that query fails too, the write is
- * recorded as unknown. Such a write stays pending forever, so the client continues under a new name in the history.
+ * recorded as unknown and counts as pending forever. The history allows only one pending request for each client name,
+ * so the client continues under a new name.
  *
  *   sent ──► answered: recorded with its reply
  *        └─► outcome unknown ──► ask the cluster ──► recorded as applied, with its reply, or as never applied

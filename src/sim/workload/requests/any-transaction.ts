@@ -89,7 +89,9 @@ class Draft {
     return { type: 'delete', target, conditions: [], returnPrevious: this.#draws.chance(50) };
   }
 
-  /** Draws an increment. One in ten targets a register key instead of a counter, and fails on a non-numeric value. */
+  /**
+   * Draws an increment. One in ten targets a key that usually holds text instead of a number, so that the step fails.
+   */
   #increment(): TxnStep {
     const key = this.#draws.chance(10) ? register(this.#draws) : counter(this.#draws);
     return { type: 'increment', key: bytes(key), by: BigInt(this.#draws.between(-1, 2)) };

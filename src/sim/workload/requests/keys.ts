@@ -6,8 +6,8 @@ import type { RandomStream } from '../../kernel/random.ts';
 export const SET: KeyRange = { start: bytes('s'), end: bytes('t') };
 
 /**
- * The key ranges that clients use, in this order: all set elements, some set elements, a range without an upper bound,
- * a range with a counter and a register, and a range that contains no keys.
+ * The key ranges that clients use, in this order: all of the keys s0 … s5, two of those keys, a range without an upper
+ * bound, a range with the counter n1 and the register r0, and a range that contains no keys.
  */
 const RANGES: readonly KeyRange[] = [
   SET,

@@ -3,7 +3,7 @@ import type { WantedLevel } from '../../../wire/messages/client-protocol.ts';
 import type { RandomStream } from '../../kernel/random.ts';
 import type { Asked } from './operations.ts';
 
-/** The staleness bounds that reads use. The lowest is shorter than a request, the highest longer than most faults. */
+/** The staleness bounds for reads. They range from less than a request's latency to more than most faults last. */
 const BOUNDS_MS = [5, 60, 400, 3_000] as const;
 export const BOUNDED: readonly WantedLevel[] = BOUNDS_MS.map((maxStalenessMs) => ({ maxStalenessMs }));
 

@@ -61,7 +61,7 @@ function nested(draws: RandomStream, seen: Seen, unique: string): TxnOperation {
     do: [remove(member), SCAN],
     otherwise: [put(member, `${unique}m`)],
   };
-  // Sometimes increment a register key. If its value is not numeric, the step fails and rolls back the earlier steps.
+  // Sometimes increment a key that usually holds text. That step then fails, and the earlier steps must be rolled back.
   const risky = increment(draws.chance(15) ? register : 'n0', 1n);
   return {
     type: 'txn',
