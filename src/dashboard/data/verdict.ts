@@ -60,7 +60,7 @@ export function judge(members: readonly Member[], silence: Silence | null = null
       spare: null,
       headline: 'Does not serve: the nodes are electing a leader',
     };
-  // Clamp at 0: a cluster with a leader has a majority, even if the page counts fewer healthy nodes.
+  // The page may count fewer healthy nodes than a majority although a leader exists. Report 0 spare nodes then.
   const spare = Math.max(0, able - majority);
   const refuses = members.some(({ report, id }) => id === leader && report?.refusesGrowth === true);
   if (refuses) {

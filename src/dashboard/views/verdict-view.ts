@@ -32,7 +32,7 @@ export function verdictView(
 function pip({ id, role, condition }: Member, { leader, troubles }: Verdict): TreeElement {
   const isTroubled = troubles.some(({ node, tone }) => node === id && tone !== 'note');
   const isWorse = condition === 'answers' && isTroubled;
-  // Non-voting members reuse the pale style of the condition `unknown`.
+  // Draw non-voting members in a pale colour, by reusing the CSS class `unknown`.
   const state = role === 'voter' ? condition : 'unknown';
   return el('li', { class: id === leader ? 'leader' : isWorse ? 'troubled' : state }, id);
 }
