@@ -185,4 +185,11 @@ export const REGRESSIONS: readonly Regression[] = [
     load: 'light',
     found: 'the simulator removed one of three voters after it had destroyed the data of another',
   },
+  {
+    seed: 1_229_000_090,
+    minutes: 4,
+    load: 'light',
+    watches: 'never',
+    found: 'a node took a slow connect for a long round trip, and waited 28 s for the hello of a dead peer',
+  },
 ];

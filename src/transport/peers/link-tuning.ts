@@ -31,6 +31,11 @@ export interface LinkTuning extends OutboxLimits {
    * the duration of the preceding handshake step.
    */
   readonly answerRoundTripsMax: number;
+  /**
+   * The upper limit of that wait, in heartbeat intervals. The estimate of the round-trip time is far too high if one of
+   * the nodes was paused during the preceding step.
+   */
+  readonly answerHeartbeatsMax: number;
   /** A connection is closed after its send backlog has stayed above `bufferedBytesHard` for this many heartbeats. */
   readonly stalledHeartbeatsMax: number;
 }
@@ -52,6 +57,7 @@ export const LINK_TUNING: LinkTuning = {
   /** 100 heartbeat intervals are 5 s by default, which equals the listener's timeout for a first frame. */
   strangerHeartbeatsMax: 100,
   answerRoundTripsMax: 3,
+  answerHeartbeatsMax: 50,
   stalledHeartbeatsMax: 40,
   /**
    * Keep frames small to limit head-of-line blocking: at 10 Mbit/s, a frame of 64 KiB delays the messages behind it by
@@ -66,6 +72,11 @@ export const LINK_TUNING: LinkTuning = {
   bufferedBytesSoft: 16 * MIB,
   bufferedBytesHard: 32 * MIB,
 };
+
+/** Returns how long to wait for a peer's next handshake message. Argument and result are in heartbeat intervals. */
+export function answerHeartbeats(tuning: LinkTuning, roundTripHeartbeats: number): number {
+  return Math.min(tuning.answerRoundTripsMax * roundTripHeartbeats, tuning.answerHeartbeatsMax);
+}
 
 /** The timeout for each step of connecting (TCP, TLS, WebSocket), in heartbeat intervals: 300 ms by default. */
 const DIAL_HEARTBEATS = 6;

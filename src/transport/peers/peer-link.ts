@@ -16,6 +16,7 @@ import type { Piece } from './frame-pieces.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import type { Refused } from './handshake.ts';
 import type { LinkCounters, LinkEnd, LinkOwner, OtherEnd, Refusal } from './link-owner.ts';
+import { answerHeartbeats } from './link-tuning.ts';
 import { Outbox } from './outbox.ts';
 import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/socket-options.ts';
 
@@ -180,7 +181,7 @@ export class PeerLink {
     if (this.#phase.name === 'ended') return;
     if (!isBinary || !(data instanceof Uint8Array)) return this.#invalid('a text frame');
     if (this.#phase.name === 'greeting') {
-      this.#answerTicksMax = this.#owner.tuning.answerRoundTripsMax * this.#silentTicks;
+      this.#answerTicksMax = answerHeartbeats(this.#owner.tuning, this.#silentTicks);
     }
     this.#silentTicks = 0;
     this.counters.framesReceived += 1;
@@ -201,8 +202,7 @@ export class PeerLink {
       const message = messages[place];
       if (message === undefined) return;
       if (this.#handshake(message) === 'ended') return;
-      // Advance past a message that was only part of the handshake. If a message other than a hello completed the
-      // handshake, stay on it, so that `#deliver` below receives it.
+      // Skip handshake messages. An ordinary message can also complete the handshake; that one must be delivered.
       if (!this.isUp || message.type === 'hello') place += 1;
     }
     this.#deliver(place === 0 ? messages : messages.slice(place));

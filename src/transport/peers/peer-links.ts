@@ -13,7 +13,7 @@ import { dialWebSocket } from '../sockets/dial-socket.ts';
 import type { FrameSocket } from '../sockets/frame-socket.ts';
 import { dials, judgeHello, type Members, otherCertificate, ownHello } from './handshake.ts';
 import type { LinkEnd, LinkOwner, OtherEnd } from './link-owner.ts';
-import { linkTuning } from './link-tuning.ts';
+import { answerHeartbeats, linkTuning } from './link-tuning.ts';
 import type { LinkTuning } from './link-tuning.ts';
 import { PeerLink } from './peer-link.ts';
 import { addressesOf } from './peer-links-io.ts';
@@ -225,9 +225,9 @@ export class PeerLinks {
     const options = { id, frameBytesMax, random, clock: this.#clock, tuning: this.#tuning, dial };
     const handlers = {
       onOpen: (socket: FrameSocket, roundTripMs: number) => {
-        const answerMs = this.#tuning.answerRoundTripsMax * roundTripMs;
+        const answerTicksMax = answerHeartbeats(this.#tuning, roundTripMs / this.#options.heartbeatMs);
         const other = { dialled: id, certified: null };
-        slot.link = this.#connect(socket, other, answerMs / this.#options.heartbeatMs);
+        slot.link = this.#connect(socket, other, answerTicksMax);
       },
       onForeign: (address: Endpoint, reason: string) => this.#warn(foreign(id, address, reason)),
     };

@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
 
 import { encodePeerMessages } from '../../../src/wire/messages/peer-codec.ts';
 import type { Endpoint } from '../../../src/wire/names/endpoints.ts';
@@ -219,6 +221,30 @@ test('the timeout of a connection attempt restarts after each step, because each
   await quiet();
   clock.advance(45);
   await until('the next attempt', () => mute.taken === 2);
+});
+
+test('a peer that was slow to accept the connection still has only 50 heartbeats to send its hello', async () => {
+  const clock = new ManualClock();
+  const server = createHttpServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const greeted = new Promise<WebSocket>((resolve) => {
+    server.once('upgrade', (request, socket, head) => {
+      // The peer is paused for 2 s, which looks like a very long round trip.
+      clock.advance(2_000);
+      new WebSocketServer({ noServer: true }).handleUpgrade(request, socket, head, (accepted) => {
+        accepted.once('message', () => resolve(accepted));
+      });
+    });
+  });
+  await using n1 = await TestNode.open('n1', { clock });
+  n1.join({ n2: endpointOf(server) });
+  const peer = await greeted;
+  clock.advance(50 * HEARTBEAT_MS);
+  await quiet();
+  expect(peer.readyState).toBe(WebSocket.OPEN);
+  clock.advance(HEARTBEAT_MS);
+  await until('the end of the connection', () => peer.readyState === WebSocket.CLOSED);
 });
 
 test('a new connection of a peer replaces its old link, which may be half-open', async () => {
