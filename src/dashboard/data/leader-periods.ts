@@ -26,9 +26,10 @@ interface Begun {
 
 /**
  * Returns the periods of leadership. Each node reports when it learns of a leader and when it loses contact with the
- * leader. A period begins with the first report of its leader. It ends when the leader starts a transfer, or with the
- * loss of contact that led to the next election. If a single paused or isolated node lost contact much earlier (n3
- * below), that loss is ignored:
+ * leader. A period begins with the first report of its leader. It ends when the leader starts a transfer, or when the
+ * followers lose contact just before the next election.
+ *
+ * In this example, n3 was isolated long before the election, so its report does not end the period:
  *
  *   n2 reports   n1 leads ────────────────────── lost  n2 leads ──►
  *   n3 reports   n1 leads ── lost (isolated) ─────────────── n2 leads ──►

@@ -55,8 +55,8 @@ export function onInstallSnapshot(core: Core, message: InstallSnapshot, now: Mil
 }
 
 /**
- * Whether the leader sent a message more than an election timeout before one that has already arrived. The follower
- * drops such a message. Otherwise old copies of a dead leader's messages would keep restarting the election timer.
+ * Whether the leader sent a message more than an election timeout before one that this follower has accepted. The
+ * follower drops such a message, so that old copies of a dead leader's messages do not restart the election timer.
  */
 function isOutdated(core: Core, sentAt: Millis): boolean {
   return core.leaderHeardIn === core.term && core.leaderSentAt - sentAt > core.options.electionTimeoutMinMs;

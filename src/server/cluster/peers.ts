@@ -270,9 +270,8 @@ export class Peers {
 
   #warned(warning: LinkWarning): void {
     if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
-    // The handshake failed because one of the two nodes does not consider the other's data directory a member. Either a
-    // node has an outdated membership, or a node must rejoin. Asking the other nodes for the current membership
-    // resolves both cases, so no warning is logged.
+    // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves
+    // that, so no warning is logged.
     this.#search.hurry();
   }
 }

@@ -28,7 +28,7 @@ export class Renewals {
     return isOne;
   }
 
-  /** Returns all renewals if they are due. */
+  /** Removes and returns the held renewals as one batch, at most once in `RENEWALS_EVERY_MS`. */
   take(now: Millis): readonly Proposal[] {
     if (this.#held.length === 0 || now < this.#notBefore) return [];
     this.#notBefore = now + RENEWALS_EVERY_MS;

@@ -4,8 +4,8 @@
  * than filling it.
  *
  * The buffer has an overflow area after the chunk, so a row's fields can be written without checking for the end of the
- * chunk. Only the row's value is cut off there. `next` moves the overflow to the start of the buffer, and then appends
- * the rest of the value:
+ * chunk. A value can be larger than the overflow area, so it is split at the end of the chunk. `next` moves the
+ * overflow to the start of the buffer, and then appends the rest of the value:
  *
  *   ├──────────────── chunk ────────────────┤── overflow ──┤
  */

@@ -19,7 +19,7 @@ import type { Millis } from '../rules/timing.ts';
  */
 interface BlockedKey {
   readonly blockers: Set<Request>;
-  /** Later writes to the key that were never sent. They stay here until `blockers` is empty. */
+  /** Newer writes to the same key, not sent yet. They wait here until `blockers` is empty. */
   readonly waiting: Lane;
   /** The time of the latest retry that was scheduled for the writes in `blockers`. */
   retryAt: Millis;

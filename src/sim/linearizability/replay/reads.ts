@@ -36,8 +36,8 @@ export function answeredReads(history: History): AnsweredRead[] {
 }
 
 function shownRevision({ query }: ReadOperation, { result, revision }: Answer): Revision | null {
-  // A failed read normally has no data to compare with the replay. A read-only transaction is the exception: which step
-  // fails, and why, depends on the state at `revision`, so its failure is compared too.
+  // A failed read shows no state, so it has no revision to check. A transaction is checked even if it failed, because
+  // its failure depends on the state at `revision`.
   if (query.type === 'txn') return revision;
   if (result.type === 'failure') return null;
   if (query.type !== 'past') return revision;
