@@ -64,6 +64,13 @@ describe('pending writes whose log position is known', () => {
     expect(told).toEqual(['1 answered 2 in term 1', '2 lost']);
   });
 
+  it("never get the reply of another term's entry at their index", () => {
+    const { placed, told } = placedWrites();
+    placed.add(write(1), 2, 5, 0, null);
+    apply(placed, 5, 1, 1);
+    expect(told).toEqual(['1 lost']);
+  });
+
   it('are reported lost, in order, as soon as an entry of a later term is applied at a lower index', () => {
     const { placed, told } = placedWrites();
     placed.add(write(1), 1, 7, 0, null);
