@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { plainExports } from './test/support/plain-exports.ts';
 
 /**
  * One project per tier (`vitest --project unit`). A tier says how long one of its tests may take and whether its
@@ -96,7 +97,7 @@ function projectsOf(tier: Tier) {
   if (tier.shared === undefined) return [{ test }];
   const isolated = ISOLATED.filter((file) => file.startsWith(`test/${tier.name}/`));
   return [
-    { test: { ...test, isolate: false, exclude: isolated } },
+    { plugins: [plainExports], test: { ...test, isolate: false, exclude: isolated } },
     { test: { ...test, name: `${tier.name}-isolated`, include: isolated } },
   ];
 }
