@@ -9,7 +9,7 @@ import { WireClient } from '../support/wire-client.ts';
 import { get, increment, valueIn } from '../support/wire-requests.ts';
 
 const ROUNDS = 10_000;
-const LANES = 16;
+const LANES = 64;
 const KEY = 'hits';
 const PATIENCE_MS = 20_000;
 
