@@ -74,7 +74,7 @@ test('a snapshot is saved at the target of a link, and replaces only files', asy
 });
 
 test('a backup schedule continues after an outage, keeps other files, and its newest backup can be restored', async () => {
-  await using old = await startCluster();
+  await using old = await startCluster({ nodes: 1 });
   const folder = path.join(old.local.folder, 'backups');
   await mkdir(folder);
   await writeFile(path.join(folder, 'monday.snapshot'), 'made by hand');

@@ -103,11 +103,15 @@ describe('demo --no-shell', () => {
   });
 
   test('leaves nothing behind when its terminal closes', async () => {
-    await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
+    const port = await freeBase(1);
+    await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
+    // The paused node delays the stop until the second signal has been sent.
+    for (const { pid } of ready.nodes) process.kill(pid, 'SIGSTOP');
     demo.signal('SIGHUP');
     await demo.logs(/Stopping the nodes/);
     demo.signal('SIGHUP');
+    for (const { pid } of ready.nodes) process.kill(pid, 'SIGCONT');
     expect(await demo.ended).toMatchObject({ code: 0 });
     expect(existsSync(ready.data)).toBe(false);
     await gone(ready);
@@ -141,7 +145,7 @@ describe('demo --no-shell', () => {
     );
     expect({ code, out }).toEqual({ code: 1, out: '' });
     const [, offered = ''] = /quorate demo --port (\d+) are free/.exec(err) ?? [];
-    await using demo = new Running(['demo', '--no-shell', '--port', offered]);
+    await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', offered]);
     expect((await readyLine(demo)).endpoints[0]).toBe(`127.0.0.1:${offered}`);
     demo.signal('SIGTERM');
     await demo.ended;
@@ -210,7 +214,7 @@ describe('the shell, from a pipe', () => {
   });
 
   test('ends gracefully when its output is closed', async () => {
-    await using demo = new Running(['demo', '--port', String(await freeBase())]);
+    await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
     const [, data = ''] = await demo.logs(/data, logs (\S+)/);
     demo.stopReading();
     await demo.feed(Buffer.from('put a 1\n'));
@@ -219,7 +223,7 @@ describe('the shell, from a pipe', () => {
   });
 
   test('without input runs like --no-shell instead of ending', async () => {
-    await using demo = new Running(['demo', '--port', String(await freeBase())]);
+    await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
     demo.end();
     const ready = await readyLine(demo);
     demo.signal('SIGTERM');

@@ -80,7 +80,11 @@ test('when a lock is lost, all processes of the command are ended, whether or no
     await using command = new Running([...lock, '--ttl', '2s', ...behindShell(hears('SIGTERM'))]);
     const [, program] = await command.prints(/pid (\d+)/u);
     for (const node of cluster.nodes) node.pause();
-    expect(await command.ended).toMatchObject({ code: 8, out: expect.stringContaining('got SIGTERM') });
+    expect(await command.ended).toMatchObject({
+      code: 8,
+      out: expect.stringContaining('got SIGTERM'),
+      err: expect.stringContaining('error[LOCK_LOST]'),
+    });
     await gone(program);
   });
 });

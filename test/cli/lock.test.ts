@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 
 import { expect, test } from 'vitest';
 
-import { planCluster, startCluster, type Cluster, type Database } from '../support/cluster.ts';
+import { planCluster, startCluster, type Database } from '../support/cluster.ts';
 import { standing } from '../support/lines.ts';
 import { quorate, Running } from './cli-process.ts';
 
@@ -16,9 +16,9 @@ function node(program: string): readonly string[] {
   return ['--', process.execPath, '-e', program];
 }
 
-async function withCluster(use: (cluster: Cluster, db: Database, at: readonly string[]) => Promise<void>) {
+async function withCluster(use: (db: Database, at: readonly string[]) => Promise<void>) {
   await using cluster = await startCluster({ nodes: 1 });
-  await use(cluster, await cluster.connect(), ['--endpoints', cluster.endpoints]);
+  await use(await cluster.connect(), ['--endpoints', cluster.endpoints]);
 }
 
 async function waiting(db: Database): Promise<number> {
@@ -26,7 +26,7 @@ async function waiting(db: Database): Promise<number> {
 }
 
 test('a command runs while its lock is held, knows its token, and determines the exit code of quorate', async () => {
-  await withCluster(async (_, db, at) => {
+  await withCluster(async (db, at) => {
     const ended = await quorate(['lock', 'jobs', ...at, ...node(`${SAYS_WHAT_IT_IS} process.exit(7);`)]);
     expect(ended).toMatchObject({ code: 7, err: '' });
     const { name, token }: { name: string; token: number } = JSON.parse(ended.out);
@@ -38,7 +38,7 @@ test('a command runs while its lock is held, knows its token, and determines the
 });
 
 test('a signal reaches the command, and the next waiting client gets the lock at once', async () => {
-  await withCluster(async (_, db, at) => {
+  await withCluster(async (db, at) => {
     await using first = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await first.prints(/"name":"jobs"/u);
     await using second = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);
@@ -58,24 +58,8 @@ test('a signal reaches the command, and the next waiting client gets the lock at
   });
 });
 
-test('a command whose lock is lost is ended, and quorate returns exit code 8', async () => {
-  await withCluster(async (cluster, _, at) => {
-    await using holder = new Running([
-      'lock',
-      'jobs',
-      '--ttl',
-      '1s',
-      ...at,
-      ...node(SAYS_WHAT_IT_IS + WAITS),
-    ]);
-    await holder.prints(/"name":"jobs"/u);
-    for (const each of cluster.nodes) each.pause();
-    expect(await holder.ended).toMatchObject({ code: 8, err: expect.stringContaining('error[LOCK_LOST]') });
-  });
-});
-
 test('a command is ended when all keys are deleted, because another client may then get its lock', async () => {
-  await withCluster(async (_, db, at) => {
+  await withCluster(async (db, at) => {
     await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
     await holder.prints(/"name":"jobs"/u);
     await db.delete({ prefix: '' });
@@ -84,7 +68,7 @@ test('a command is ended when all keys are deleted, because another client may t
 });
 
 test('without the lock in time nothing runs, and a command that cannot be started causes an error', async () => {
-  await withCluster(async (_, db, at) => {
+  await withCluster(async (db, at) => {
     const lock = await db.lock('jobs');
     const late = await quorate(['lock', 'jobs', '--timeout', '2s', ...at, ...node(SAYS_WHAT_IT_IS)]);
     expect(late).toMatchObject({ code: 5, out: '', err: expect.stringContaining('error[TIMEOUT]') });
@@ -100,7 +84,7 @@ test('without the lock in time nothing runs, and a command that cannot be starte
 });
 
 test('the output shows which process has the lock and which ones wait for it', async () => {
-  await withCluster(async (_, db, at) => {
+  await withCluster(async (db, at) => {
     const show = async (format: string) => await quorate(['lock-status', 'jobs', '-o', format, ...at]);
     expect(await show('table')).toEqual({ code: 0, signal: null, out: '', err: '' });
     await using holder = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)]);
@@ -141,7 +125,7 @@ test('without a cluster the command waits for the given time, and prints the rea
 });
 
 test('all clients see the leader of an election while its command runs', async () => {
-  await withCluster(async (_, db, at) => {
+  await withCluster(async (db, at) => {
     const args = ['elect', 'primary', '--value', '10.0.0.1', ...at, ...node(SAYS_WHAT_IT_IS + WAITS)];
     await using command = new Running(args);
     await command.prints(/"name":"primary"/u);

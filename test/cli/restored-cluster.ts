@@ -6,7 +6,7 @@ import { planCluster, type Cluster } from '../support/cluster.ts';
 export async function planRestored(file: string, old: Cluster) {
   const output = path.join(old.local.folder, 'restored');
   const dataDirs = old.nodes.map(({ id }) => path.join(output, id));
-  const fresh = await planCluster({ dataDirs });
+  const fresh = await planCluster({ nodes: dataDirs.length, dataDirs });
   const { name, peers } = fresh.local;
   const restore = ['snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--output', output];
   return { fresh, dataDirs, restore };

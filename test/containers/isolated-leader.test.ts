@@ -3,14 +3,16 @@ import { expect, test } from 'vitest';
 import { QuorateError } from '../../src/client/index.ts';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { milliseconds, report } from '../support/report.ts';
-import { startCluster } from './support/cluster.ts';
+import { startCluster, type ContainerCluster } from './support/cluster.ts';
 
 const DEADLINE_MS = 2_000;
 /** The time from the deadline until the caller gets the error on a busy machine. */
 const SLACK_MS = 300;
 
-test('an isolated leader is replaced, refuses requests within their deadline, and rejoins as a follower', async () => {
+test('all nodes serve one store; an isolated leader is replaced, refuses in time, and rejoins', async () => {
   await using cluster = await startCluster({ nodes: 3 });
+  await expectOneStore(cluster);
+
   const old = await cluster.leader();
   const others = cluster.nodes.filter((node) => node !== old);
   const alone = await cluster.connect({ only: [old], discover: false, timeoutMs: DEADLINE_MS });
@@ -45,6 +47,23 @@ test('an isolated leader is replaced, refuses requests within their deadline, an
   expect(stopped.some(({ to }) => to === old.id)).toBe(true);
   expect(stopped.every(({ from, to }) => from === old.id || to === old.id)).toBe(true);
 });
+
+/** Checks that each node serves the same write to a client outside, and that all links pass data. */
+async function expectOneStore(cluster: ContainerCluster): Promise<void> {
+  const db = await cluster.connect();
+  const { revision } = await db.put('greeting', 'hello');
+  for (const node of cluster.nodes) {
+    const direct = await cluster.connect({ only: [node], discover: false });
+    const entry = await direct.get('greeting');
+    expect(entry?.text()).toBe('hello');
+    expect(entry?.modRevision).toBe(revision);
+  }
+  const { links } = await cluster.proof();
+  for (const { passedBytes, stoppedBytes } of links.filter(({ to }) => to !== 'clients')) {
+    expect(passedBytes).toBeGreaterThan(0);
+    expect(stoppedBytes).toBe(0);
+  }
+}
 
 async function expectRefusal(call: () => Promise<unknown>): Promise<void> {
   const since = performance.now();

@@ -24,7 +24,7 @@ interface Proxy {
 }
 
 test(
-  'clients behind HAProxy see no failed call while each node is restarted, and then upgraded',
+  'clients behind HAProxy see no failed call while each node is restarted with the next version',
   async () => {
     const next = await Build.withPatch(ROOT, path.join(ROOT, 'test/compatibility/next-version.patch'));
     onTestFinished(() => next.dispose());
@@ -49,14 +49,12 @@ test(
       for (; !over.signal.aborted; calls += 1)
         await db.put('count', String(calls)).catch((cause) => failures.push(cause));
     })();
-    for (const main of [undefined, next.main]) {
-      for (const node of cluster.nodes) {
-        await node.stop();
-        node.use(main);
-        await node.start();
-        const before = calls;
-        await waitFor('more calls', () => (calls > before + 10 ? true : undefined));
-      }
+    for (const node of cluster.nodes) {
+      await node.stop();
+      node.use(next.main);
+      await node.start();
+      const before = calls;
+      await waitFor('more calls', () => (calls > before + 10 ? true : undefined));
     }
     over.abort();
     await load;

@@ -39,24 +39,32 @@ async function killAll(nodes: readonly LocalNode[]): Promise<void> {
   await Promise.all(nodes.map((node) => node.kill9()));
 }
 
-async function expectNoDecision(cluster: Cluster, survivors: readonly LocalNode[]): Promise<void> {
-  for (const node of survivors) {
-    const db = await cluster.connect({ timeoutMs: DEADLINE_MS }, [node]);
-    const write = await refusal(() => db.put('during', 'two'));
-    const read = await refusal(() => db.get('before'));
-    report(
-      `${node.id}: put ${write.error.code} (${write.error.outcome}) after ${milliseconds(write.elapsedMs)}, ` +
-        `get ${read.error.code} after ${milliseconds(read.elapsedMs)}`,
-    );
-    for (const { error, elapsedMs } of [write, read]) {
-      expect(error.code).toBe('NO_QUORUM');
-      expect(error.retryable).toBe(true);
-      expect(elapsedMs).toBeLessThan(DEADLINE_MS + SLACK_MS);
-    }
+async function expectNoDecision(
+  cluster: Cluster,
+  [first, second]: readonly [LocalNode, LocalNode],
+): Promise<void> {
+  // The first write is sent alone, right after the majority was lost.
+  const atFirst = await cluster.connect({ timeoutMs: DEADLINE_MS }, [first]);
+  await expectNoQuorum(`${first.id}: put`, () => atFirst.put('during', 'two'));
+  const atSecond = await cluster.connect({ timeoutMs: DEADLINE_MS }, [second]);
+  await Promise.all([
+    expectNoQuorum(`${first.id}: get`, () => atFirst.get('before')),
+    expectNoQuorum(`${second.id}: put`, () => atSecond.put('during', 'two')),
+    expectNoQuorum(`${second.id}: get`, () => atSecond.get('before')),
+  ]);
+  for (const db of [atFirst, atSecond]) {
     const local = await db.read('before', { level: 'local' });
     expect(local.level).toBe('local');
     expect(local.entry?.text()).toBe('one');
   }
+}
+
+async function expectNoQuorum(what: string, call: () => Promise<unknown>): Promise<void> {
+  const { error, elapsedMs } = await refusal(call);
+  report(`${what} ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
+  expect(error.code, what).toBe('NO_QUORUM');
+  expect(error.retryable, what).toBe(true);
+  expect(elapsedMs, what).toBeLessThan(DEADLINE_MS + SLACK_MS);
 }
 
 /** After the quorum is restored, the old data exists and writes succeed. */

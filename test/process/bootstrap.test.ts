@@ -14,15 +14,6 @@ import {
   type LocalNode,
 } from '../support/cluster.ts';
 
-test('three new nodes form one cluster, and form it again after all of them restart', async () => {
-  await using cluster = await startCluster();
-  const founded = new Set((await caughtUp(cluster)).map((status) => status.clusterId));
-  expect(founded.size).toBe(1);
-  await Promise.all(cluster.nodes.map((node) => node.kill9()));
-  await cluster.local.startAll();
-  expect(new Set((await caughtUp(cluster)).map((status) => status.clusterId))).toEqual(founded);
-});
-
 test('a wiped node does not vote before it has caught up, whatever its role was', async () => {
   await using cluster = await startCluster();
   const db = await written(cluster);

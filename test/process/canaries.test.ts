@@ -8,6 +8,7 @@ import { ProcessCluster } from '../support/faults/process-cluster.ts';
 import { powerCutAfterLies } from '../support/scenarios/machines.ts';
 import { leaderDeaf, leaderIsolated } from '../support/scenarios/partitions.ts';
 import { runScenario } from '../support/scenarios/run-scenario.ts';
+import type { RunOptions } from '../support/scenarios/run-scenario.ts';
 import type { Scenario, StartCluster } from '../support/scenarios/scenario.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -34,23 +35,28 @@ const PATCHED = [
 test.for(PATCHED)('the scenario detects $variant', async ({ patch, scenario, reason }, context) => {
   const build = await Build.planted(ROOT, patch);
   try {
-    expect(await complaintsOf(context, scenario, build.main)).toMatch(reason);
+    expect(await complaintsOf(context, scenario, { main: build.main })).toMatch(reason);
   } finally {
     await build.dispose();
   }
 });
 
 test('after a power cut, the audit reports acknowledged writes that were never synced', async (context) => {
-  expect(await complaintsOf(context, powerCutAfterLies)).toMatch(LOST);
+  // Nodes that have detected the loss never elect a leader, so the run must not wait for one.
+  expect(await complaintsOf(context, powerCutAfterLies, { endAfter: LOST })).toMatch(LOST);
 });
 
 /** Either the nodes themselves detect the lost data, or they restart and the audit detects it. */
 const LOST = /acknowledged \d+ times, in the log 0 times|nodes miss what they acknowledged/;
 
-async function complaintsOf(context: TestContext, scenario: Scenario, main?: string): Promise<string> {
+async function complaintsOf(
+  context: TestContext,
+  scenario: Scenario,
+  { main, ...run }: RunOptions & { readonly main?: string },
+): Promise<string> {
   const options = main === undefined ? {} : { main };
   const start: StartCluster = (plan) => ProcessCluster.start({ ...plan, ...options });
-  const report = await runScenario(scenario, start, { evidence: false });
+  const report = await runScenario(scenario, start, { ...run, evidence: false });
   if (report.type === 'skipped') return context.skip(report.why);
   return report.complaints.join('\n');
 }

@@ -94,15 +94,20 @@ async function verify(
     added += 1;
   }
   expect(after).toMatchObject({
+    clusterId: before.clusterId,
     revision: before.revision + added,
     keyCount: before.keyCount + added,
     digest: added === 0 ? before.digest : after.digest,
   });
 }
 
-/** Waits until all nodes have caught up, checks that their states are equal, and returns the status of one. */
+/**
+ * Waits until all nodes have caught up, checks that their cluster ids and states are equal, and returns the
+ * status of one.
+ */
 async function commonState(cluster: Cluster): Promise<Status> {
   const statuses = await caughtUp(cluster);
+  expect(new Set(statuses.map(({ clusterId }) => clusterId)).size).toBe(1);
   const states = statuses.map(stateOf);
   expect(new Set(states).size, states.join('\n')).toBe(1);
   return statuses[0] ?? expect.unreachable('a cluster has nodes');

@@ -17,6 +17,11 @@ const batch = fc.record({
   deletes: fc.array(key, { maxLength: 3 }),
 });
 
+/** Returns one character for each byte. `toEqual` compares strings much faster than large buffers. */
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('latin1');
+}
+
 test('reading the files of a database directly returns the same as LevelDB', async () => {
   await fc.assert(
     fc.asyncProperty(
@@ -39,11 +44,9 @@ test('reading the files of a database directly returns the same as LevelDB', asy
               read: (name) => readFile(path.join(folder, name)).catch(() => null),
             });
             expect(read).toMatchObject({ flaws: [], unusable: null });
-            const found: [string, Buffer][] = [];
-            for (const text of read.keys.toSorted()) found.push([text, Buffer.from(await read.read(text))]);
-            expect(found).toEqual(
-              told.map((record) => [Buffer.from(record.key).toString('latin1'), Buffer.from(record.value)]),
-            );
+            const found: [string, string][] = [];
+            for (const text of read.keys.toSorted()) found.push([text, latin1(await read.read(text))]);
+            expect(found).toEqual(told.map((record) => [latin1(record.key), latin1(record.value)]));
           }
         } finally {
           await rm(folder, { recursive: true, force: true });

@@ -22,12 +22,14 @@ const LEVEL_TIMEOUT_MS = 20_000;
 export interface RunOptions {
   /** Whether the logs and the history are kept when the run fails. @default true */
   readonly evidence?: boolean;
+  /** If the play makes a complaint that matches, the run ends without checking the nodes and their logs. */
+  readonly endAfter?: RegExp;
 }
 
 export async function runScenario(
   scenario: Scenario,
   start: StartCluster,
-  { evidence = true }: RunOptions = {},
+  { evidence = true, endAfter }: RunOptions = {},
 ): Promise<Report | Skipped> {
   const startedAt = performance.now();
   const ownDisks = scenario.needs.includes('fillDisk');
@@ -55,7 +57,9 @@ export async function runScenario(
     await workload.stop();
     lateness.stop();
   }
-  complaints.push(...stage.complaints, ...(await judgeRest(cluster, recorder, trace, watchers)));
+  complaints.push(...stage.complaints);
+  if (endAfter !== undefined && complaints.some((each) => endAfter.test(each))) await trace.stop();
+  else complaints.push(...(await judgeRest(cluster, recorder, trace, watchers)));
   const report = describeRun({ scenario, stage, recorder, trace, lateness, complaints, startedAt });
   if (evidence && report.complaints.length > 0) await keepEvidence(report, cluster, recorder, trace);
   return report;

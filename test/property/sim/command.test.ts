@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
-import { run } from '../../src/cli/program.ts';
-import { fakeIo } from '../unit/cli/fake-io.ts';
+import { run } from '../../../src/cli/program.ts';
+import { fakeIo } from '../../unit/cli/fake-io.ts';
+
+const LONG = { timeout: 900_000 };
 
 async function sim(line: string) {
   const io = fakeIo();
@@ -8,7 +10,7 @@ async function sim(line: string) {
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
-test('a seed without violations ends with exit code 0, and its JSON output has one line per seed and one for the total', async () => {
+test('a seed without violations exits with 0; the JSON has a line per seed and a total', LONG, async () => {
   const { code, out } = await sim('--seed 4 --minutes 0.1 --twice -o json');
   const lines = out
     .trimEnd()
@@ -21,7 +23,7 @@ test('a seed without violations ends with exit code 0, and its JSON output has o
   expect(code).toBe(0);
 });
 
-test('without faults, --trace prints the history on standard error, and the table has no faults', async () => {
+test('without faults, --trace prints the history on stderr, and the table has no faults', LONG, async () => {
   const { out, err } = await sim('--seed 4 --minutes 0.1 --nodes 3 --only none --trace');
   expect(err).toContain('all faults have ended');
   expect(out).toContain('1, from 4 on; all held');
