@@ -195,7 +195,7 @@ export const powerCutAll: Scenario = {
     const sinceMs = stage.now;
     await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 10_000 });
-    await stage.pass(500);
+    await stage.untilMoreOperations(60);
   },
 };
 

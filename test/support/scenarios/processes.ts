@@ -61,7 +61,7 @@ export const allKilled: Scenario = {
     const sinceMs = stage.now;
     await Promise.all(nodes.map((node) => stage.cluster.restart(node)));
     stage.measureMs('served again after', await stage.servedAfter(sinceMs), { atMost: 5_000 });
-    await stage.pass(500);
+    await stage.untilMoreOperations(60);
   },
 };
 

@@ -73,6 +73,12 @@ export class Stage {
     return this.#recorder.recorded;
   }
 
+  /** Waits until the clients have begun `count` more operations. */
+  async untilMoreOperations(count: number): Promise<void> {
+    const total = this.recorded.length + count;
+    await waitFor(`${count} more operations`, () => (this.recorded.length >= total ? true : undefined));
+  }
+
   /** Returns the leader when all nodes know it, and the other nodes in order. */
   async roles(): Promise<{ readonly leader: FaultNode; readonly followers: readonly FaultNode[] }> {
     const leader = await waitFor('a leader that all nodes know', async () => {
