@@ -47,7 +47,7 @@ import type { WritePath } from '../writes/write-path.ts';
 /** Clients send something at least every few seconds. A client that sends nothing for this long is disconnected. */
 const SILENCE_MS_MAX = 30_000;
 
-interface SessionsOptions
+interface ClientConnectionsOptions
   extends Pick<
     NodeLoopOptions,
     'facts' | 'limits' | 'meters' | 'openMin' | 'openAtFirst' | 'heldBytesMax' | 'rules' | 'auditedWrites'
@@ -63,7 +63,7 @@ const BYTES_PER_RECORD = 768;
 
 const NO_LEASE: AnyQueryResult = { type: 'leaseInspect', lease: null, keys: [] };
 
-interface ClientSession extends Sender {
+interface ConnectedClient extends Sender {
   heardAt: Millis;
   greeted: boolean;
   readonly address: string | undefined;
@@ -77,7 +77,7 @@ interface ClientConnectionsParts {
   readonly ports: LoopPorts;
   readonly writes: WritePath;
   readonly reads: ReadPath;
-  readonly options: SessionsOptions;
+  readonly options: ClientConnectionsOptions;
 }
 
 export class ClientConnections {
@@ -95,7 +95,7 @@ export class ClientConnections {
   readonly #requests: RequestTable;
   readonly #audit: AuditedRequests | null;
   readonly #admission: Admission;
-  readonly #sessions = new Map<ConnectionId, ClientSession>();
+  readonly #clients = new Map<ConnectionId, ConnectedClient>();
   #silenceCheckAt: Millis = 0;
   #leaving = false;
   #rules: AccessRules | null;
@@ -133,14 +133,14 @@ export class ClientConnections {
   }
 
   get connectionCount(): number {
-    return this.#sessions.size;
+    return this.#clients.size;
   }
 
   get wakeAt(): Millis {
     return Math.min(
       this.#requests.lookAt,
       this.watches.wakeAt,
-      this.#sessions.size > 0 ? this.#silenceCheckAt : Number.POSITIVE_INFINITY,
+      this.#clients.size > 0 ? this.#silenceCheckAt : Number.POSITIVE_INFINITY,
     );
   }
 
@@ -148,9 +148,9 @@ export class ClientConnections {
     { connection, caller, address, isLocal = false }: Extract<LoopEvent, { type: 'clientOpened' }>,
     now: Millis,
   ): void {
-    this.#sessions.set(connection, { connection, caller, address, isLocal, heardAt: now, greeted: false });
+    this.#clients.set(connection, { connection, caller, address, isLocal, heardAt: now, greeted: false });
     this.#requests.openConnection(connection);
-    if (this.#sessions.size === 1) this.#silenceCheckAt = now + SILENCE_MS_MAX;
+    if (this.#clients.size === 1) this.#silenceCheckAt = now + SILENCE_MS_MAX;
   }
 
   /**
@@ -170,17 +170,17 @@ export class ClientConnections {
 
   /** Returns why the caller of a connection may not watch these keys, or null if it may. */
   #denialOf(connection: ConnectionId, keys: TextRange): Refusal | null {
-    const session = this.#sessions.get(connection);
-    if (session === undefined) return null;
-    const denial = this.#rightsOf(session.caller)?.refusalOf(needsOfWatch(keys)) ?? null;
-    if (denial !== null) this.#audit?.refused(session, 'watch', denial);
+    const client = this.#clients.get(connection);
+    if (client === undefined) return null;
+    const denial = this.#rightsOf(client.caller)?.refusalOf(needsOfWatch(keys)) ?? null;
+    if (denial !== null) this.#audit?.refused(client, 'watch', denial);
     return denial;
   }
 
   closed(connection: ConnectionId): void {
-    const session = this.#sessions.get(connection);
-    if (session !== undefined) this.#reads.room.forget(session);
-    this.#sessions.delete(connection);
+    const client = this.#clients.get(connection);
+    if (client !== undefined) this.#reads.room.forget(client);
+    this.#clients.delete(connection);
     this.#requests.closeConnection(connection);
     this.watches.closeConnection(connection);
   }
@@ -190,11 +190,11 @@ export class ClientConnections {
    * slow client, so the idle timeout is suspended. The client port disconnects the client if necessary.
    */
   isSlow(connection: ConnectionId, isSlow: boolean, now: Millis): void {
-    const session = this.#sessions.get(connection);
-    if (session === undefined) return;
-    session.heardAt = isSlow ? Number.POSITIVE_INFINITY : now;
+    const client = this.#clients.get(connection);
+    if (client === undefined) return;
+    client.heardAt = isSlow ? Number.POSITIVE_INFINITY : now;
     this.watches.isSlow(connection, isSlow);
-    this.#reads.room.isSlow(session, isSlow);
+    this.#reads.room.isSlow(client, isSlow);
   }
 
   receive(
@@ -203,33 +203,33 @@ export class ClientConnections {
     leaderless: string | null,
     now: Millis,
   ): void {
-    const session = this.#sessions.get(connection);
-    if (session === undefined) return;
+    const client = this.#clients.get(connection);
+    if (client === undefined) return;
     this.#requests.now = now;
     // Never lower `heardAt`. While a slow client is paused, `heardAt` is Infinity in order to suspend the idle timeout.
     // A message that was received before the pause can still arrive here, and must not restart the timeout.
-    session.heardAt = Math.max(session.heardAt, now);
+    client.heardAt = Math.max(client.heardAt, now);
     for (const message of messages) {
-      if (!session.greeted && message.type !== 'hello') {
+      if (!client.greeted && message.type !== 'hello') {
         return this.#hangUp(connection, 'FRAME_INVALID', 'the first message must be hello');
       }
       switch (message.type) {
         case 'hello':
           if (!this.#greet(connection, message)) return;
-          session.greeted = true;
+          client.greeted = true;
           break;
         case 'write':
-          this.#write(session, message, leaderless, now);
+          this.#write(client, message, leaderless, now);
           break;
         case 'read':
-          this.#read(session, message, leaderless, now);
+          this.#read(client, message, leaderless, now);
           break;
         case 'cancel':
           if (!this.watches.cancel(connection, message.id)) this.#requests.cancel(connection, message.id);
           break;
         case 'watch':
           if (!this.#isFree(connection, message.id)) return;
-          this.watches.open(session, message, leaderless, now);
+          this.watches.open(client, message, leaderless, now);
           break;
         case 'credit':
           this.watches.credit(connection, message.id, message.bytes);
@@ -260,7 +260,7 @@ export class ClientConnections {
     this.#ports.closeClient(connection);
   }
 
-  #write(sender: ClientSession, message: WriteMessage, leaderless: string | null, now: Millis): void {
+  #write(sender: ConnectedClient, message: WriteMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
     if (!this.#isFree(connection, message.id)) return;
     const full = this.#admission.refusalOfWrite(sender, message.operation);
@@ -281,7 +281,7 @@ export class ClientConnections {
     this.#writes.route(request);
   }
 
-  #read(sender: ClientSession, message: ReadMessage, leaderless: string | null, now: Millis): void {
+  #read(sender: ConnectedClient, message: ReadMessage, leaderless: string | null, now: Millis): void {
     const { connection } = sender;
     if (!this.#isFree(connection, message.id)) return;
     const request = readRequest(sender, message, now);
@@ -296,7 +296,7 @@ export class ClientConnections {
     this.#reads.admit(request, now);
   }
 
-  #refuse(sender: ClientSession, id: number, operation: string, refusal: Refusal): void {
+  #refuse(sender: ConnectedClient, id: number, operation: string, refusal: Refusal): void {
     const { code, message, details } = refusal;
     this.#audit?.refused(sender, operation, refusal);
     this.#send(sender.connection, id, code, message, 'not-applied', details);
@@ -315,7 +315,7 @@ export class ClientConnections {
   answerRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): number {
     const denial = this.#denialSince(request);
     if (denial !== null) {
-      const sender = this.#sessions.get(request.connection);
+      const sender = this.#clients.get(request.connection);
       if (sender !== undefined) this.#audit?.refused(sender, request.query.type, denial);
       this.failed(request, denial.code, denial.message, 'not-applied', denial.details);
       return 0;
@@ -362,9 +362,8 @@ export class ClientConnections {
 
   #failedWith(failure: Failure, { connection, operation }: WriteRequest, isAudited: boolean): void {
     this.#meters.failed(failure);
-    const session = this.#sessions.get(connection);
-    if (session !== undefined && !isAudited)
-      this.#audit?.refused(session, nameOfOperation(operation), failure);
+    const client = this.#clients.get(connection);
+    if (client !== undefined && !isAudited) this.#audit?.refused(client, nameOfOperation(operation), failure);
   }
 
   failed(request: ClientRequest, ...why: Why): void {
@@ -400,9 +399,9 @@ export class ClientConnections {
         : 'the deadline passed before the request could be served';
       this.failed(request, code, message, unknown ? 'unknown' : 'not-applied');
     }
-    if (this.#sessions.size === 0 || now < this.#silenceCheckAt) return;
+    if (this.#clients.size === 0 || now < this.#silenceCheckAt) return;
     this.#silenceCheckAt = now + SILENCE_MS_MAX / 2;
-    for (const [connection, { heardAt, isLocal }] of this.#sessions) {
+    for (const [connection, { heardAt, isLocal }] of this.#clients) {
       if (!isLocal && now - heardAt >= SILENCE_MS_MAX) this.#ports.closeClient(connection);
     }
   }
@@ -425,8 +424,8 @@ export class ClientConnections {
   }
 
   #broadcast(message: ServerMessage): void {
-    for (const [connection, session] of this.#sessions) {
-      if (session.greeted) this.#ports.toClient(connection, message);
+    for (const [connection, client] of this.#clients) {
+      if (client.greeted) this.#ports.toClient(connection, message);
     }
   }
 }
