@@ -78,7 +78,7 @@ export function encodeOperation(operation: Operation): Uint8Array {
     writeTxn(writer, operation, encodeOperation);
     return writer.bytes;
   }
-  if (!isKeyed(operation)) {
+  if (!hasFlags(operation)) {
     const writer = writerWithHeader(operation, 0, 0);
     writeBareOperation(writer, operation);
     return writer.bytes;
@@ -131,22 +131,22 @@ function writerWithHeader(
   return writer;
 }
 
-type Keyed = WriteOperation | CompactOperation;
+type Flagged = WriteOperation | CompactOperation;
 
-function isKeyed(operation: Exclude<Operation, TxnOperation>): operation is Keyed {
+function hasFlags(operation: Exclude<Operation, TxnOperation>): operation is Flagged {
   const { type } = operation;
   return type === 'put' || type === 'delete' || type === 'increment' || type === 'compact';
 }
 
-function conditionsOf(operation: Keyed): readonly Condition[] {
+function conditionsOf(operation: Flagged): readonly Condition[] {
   return operation.type === 'put' || operation.type === 'delete' ? operation.conditions : [];
 }
 
-function fenceOf(operation: Keyed): Fence | undefined {
+function fenceOf(operation: Flagged): Fence | undefined {
   return operation.type === 'compact' ? undefined : operation.fence;
 }
 
-function flagsOf(operation: Keyed): number {
+function flagsOf(operation: Flagged): number {
   const fence = fenceOf(operation) === undefined ? 0 : FLAG_FENCE;
   if (operation.type !== 'put' && operation.type !== 'delete') return fence;
   const flags = operation.returnPrevious ? fence | FLAG_PREVIOUS : fence;
@@ -168,7 +168,7 @@ function hasLease(put: PutOperation): put is PutOperation & { readonly lease: bi
   return typeof put.lease === 'bigint' && put.lease !== 0n;
 }
 
-function encodedBytes(operation: Keyed, conditions: readonly Condition[]): number {
+function encodedBytes(operation: Flagged, conditions: readonly Condition[]): number {
   const fence = fenceOf(operation);
   const fenceBytes = fence === undefined ? 0 : keyBytes(fence.line) + UINT53_BYTES;
   const head = HEADER_BYTES + conditions.length * CONDITION_BYTES + fenceBytes;
