@@ -37,8 +37,9 @@ export class MachineHeap implements HeapMeter {
 
   constructor() {
     const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-    const oldBytes = getHeapStatistics().heap_size_limit - YOUNG_BYTES - PROMOTED_BYTES_MAX;
-    this.limitBytes = Math.min(oldBytes, memoryBytes * HEAP_SHARE);
+    const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
+    const oldBytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags);
+    this.limitBytes = Math.min(oldBytes - PROMOTED_BYTES_MAX, memoryBytes * HEAP_SHARE);
     this.#observer.observe({ entryTypes: ['gc'] });
   }
 
@@ -66,6 +67,17 @@ export class MachineHeap implements HeapMeter {
     if (this.#isAsked) setTriggers(AS_USUAL);
     this.#isAsked = false;
   }
+}
+
+/**
+ * Returns the most bytes that V8's old generation can hold. V8 reports only the limit of both generations together, and
+ * the young generation is up to four times `YOUNG_BYTES` from Node.js 24 on. That error is dangerous for small heaps,
+ * so a `--max-old-space-size` in `flags` is read directly. The last one counts.
+ */
+export function oldGenerationBytes(heapLimitBytes: number, flags: string): number {
+  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/gu)].at(-1)?.[1];
+  const givenBytes = Number(given ?? 0) * 1_024 * 1_024;
+  return Math.min(heapLimitBytes - YOUNG_BYTES, givenBytes > 0 ? givenBytes : Infinity);
 }
 
 function setTriggers(percent: number): void {
