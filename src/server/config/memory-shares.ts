@@ -20,12 +20,12 @@ const SMALL_VALUE_BYTES = 64 * 1_024;
  * If the size limit for values (`valueBytesMax`) exceeds `SMALL_VALUE_BYTES`, each extra byte needs this many bytes of
  * memory. A value that is being written is in many buffers at once: for the client, the log, LevelDB and the peers.
  */
-const FOR_EACH_VALUE_BYTE = 128;
+const FOR_EACH_VALUE_BYTE = 256;
 
 /**
  * Returns the least memory with which a node survives writes of the largest values that it accepts: 128 MiB with values
- * up to 64 KiB, and 248 MiB with the default of 1 MiB. Measured with 16 writing clients, followed by a restart
- * (test/process/small-memory.test.ts).
+ * up to 64 KiB, and 368 MiB with the default of 1 MiB. Measured with 16 writing clients, followed by a restart
+ * (test/process/small-memory.test.ts). Node.js 24 and 26 need the most: up to 300 MiB.
  */
 export function smallestMemoryFor(valueBytesMax: number): number {
   return SMALLEST_BYTES + FOR_EACH_VALUE_BYTE * Math.max(0, valueBytesMax - SMALL_VALUE_BYTES);
