@@ -70,6 +70,8 @@ const ISOLATED = TIERS.filter(({ shared }) => shared)
     ),
   );
 
+const TAGS = ['long', 'linux', 'mount', 'docker', 'cc'].map((name) => ({ name }));
+
 function testFilesOf(tier: string): readonly string[] {
   return readdirSync(path.join(import.meta.dirname, 'test', tier), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
@@ -84,6 +86,7 @@ function isWanted({ name }: Tier): boolean {
 function projectsOf(tier: Tier) {
   const test = {
     name: tier.name,
+    tags: TAGS,
     include: [`test/${tier.name}/**/*.test.ts`],
     testTimeout: tier.timeoutMs,
     hookTimeout: tier.timeoutMs,
@@ -107,6 +110,7 @@ export default defineConfig({
     pool: 'forks',
     maxWorkers: 2,
     passWithNoTests: true,
+    tags: TAGS,
     projects: TIERS.filter(isWanted).flatMap(projectsOf),
   },
 });
