@@ -70,7 +70,7 @@ const ISOLATED = TIERS.filter(({ shared }) => shared)
     ),
   );
 
-const TAGS = ['long', 'linux', 'mount', 'docker', 'cc'].map((name) => ({ name }));
+const TAGS = ['long', 'linux', 'mount', 'docker', 'cc', 'power-cuts'].map((name) => ({ name }));
 
 function testFilesOf(tier: string): readonly string[] {
   return readdirSync(path.join(import.meta.dirname, 'test', tier), { recursive: true, encoding: 'utf8' })

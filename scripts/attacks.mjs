@@ -9,7 +9,7 @@
  */
 import { parseArgs } from 'node:util';
 
-import { attackNamed, attackNames, faultsOf, runAttack } from './support/attack.mjs';
+import { attackNamed, attackNames, faultsOf, missesOf, runAttack } from './support/attack.mjs';
 import { numberOf } from './support/number-of.mjs';
 
 const { values, positionals } = parseArgs({
@@ -19,7 +19,7 @@ const { values, positionals } = parseArgs({
 const change = values.seconds === undefined ? {} : { forMs: 1_000 * numberOf('--seconds', values.seconds) };
 for (const name of positionals.length > 0 ? positionals : await attackNames()) {
   const outcome = await runAttack(name, 'full', change);
-  const faults = faultsOf(outcome, await attackNamed(name));
+  const faults = [...faultsOf(outcome), ...missesOf(outcome, await attackNamed(name))];
   if (faults.length > 0) process.exitCode = 1;
   process.stdout.write(`${JSON.stringify({ attack: name, ...outcome, faults })}\n`);
 }

@@ -19,7 +19,7 @@ import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
 import { MachineRoom } from './powercuts/disks.mjs';
-import { CannotCutPower } from './powercuts/missing.mjs';
+import { CannotCutPower, provideDiskTools } from './powercuts/missing.mjs';
 import { playPowerCuts } from './powercuts/play.mjs';
 import { numberOf } from './support/number-of.mjs';
 
@@ -46,7 +46,8 @@ const plan = {
 };
 
 try {
-  const room = await MachineRoom.open(fileSystem, print);
+  await provideDiskTools(print);
+  const room = await MachineRoom.open(fileSystem);
   try {
     print(`power cuts: seed ${plan.seed}, disks in ${room.folder}`);
     process.exitCode = await play(room);

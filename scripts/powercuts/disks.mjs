@@ -18,7 +18,7 @@ import path from 'node:path';
 import { CommandFailed, linesOf, run } from '../engine/command.mjs';
 import { findProgram } from '../engine/system-packages.mjs';
 import { Leftovers } from '../support/leftovers.mjs';
-import { CannotCutPower, provideDiskTools } from './missing.mjs';
+import { CannotCutPower } from './missing.mjs';
 
 /** Not in /tmp, which can be a file system in memory, where a sync takes no time. */
 const PARENT = '/var/tmp';
@@ -53,11 +53,10 @@ export class MachineRoom {
   }
 
   /**
-   * Installs missing tools if run as root on Debian. Throws CannotCutPower if this machine does not support such disks.
-   * @param {FileSystem} fileSystem of the disks @param {(line: string) => void} print each package, before
+   * Throws CannotCutPower if this machine does not support such disks.
+   * @param {FileSystem} fileSystem of the disks
    */
-  static async open(fileSystem, print) {
-    await provideDiskTools(print);
+  static async open(fileSystem) {
     const folder = await mkdtemp(path.join(PARENT, 'quorate-powercuts-'));
     const leftovers = new Leftovers();
     leftovers.folder(folder);

@@ -38,6 +38,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { connect } from 'quorate';
 
 import { LocalCluster } from './local-cluster.mjs';
+import { waitFor } from './wait-for.mjs';
 
 const ATTACKS = fileURLToPath(new URL('../attacks/', import.meta.url));
 const PROBE = pathToFileURL(fileURLToPath(new URL('loop-probe.mjs', import.meta.url))).href;
@@ -59,18 +60,24 @@ const SHARE_MIN = 1 / 3;
 const PEAK_MIB_MAX = 1_536;
 
 /**
- * Returns one sentence for each limit of docs/limits.md that was exceeded.
- * @param {Outcome} outcome @param {Pick<Attack, 'fillsStore'>} attack
+ * Returns one sentence for each limit of docs/limits.md that was exceeded and that holds on a machine of any speed.
+ * @param {Outcome} outcome
  */
-export function faultsOf(
-  { ended, elections, longestTurnMs: turnMs, peakMiB, share },
-  { fillsStore = false },
-) {
+export function faultsOf({ ended, peakMiB }) {
   return [
     ...ended.map((each) => `a node ended: ${each}`),
+    ...(peakMiB > PEAK_MIB_MAX ? [`a node used ${peakMiB} MiB of memory`] : []),
+  ];
+}
+
+/**
+ * Does the same for the limits on elections, time and throughput, which a busy machine can break too.
+ * @param {Outcome} outcome @param {Pick<Attack, 'fillsStore'>} attack
+ */
+export function missesOf({ elections, longestTurnMs: turnMs, share }, { fillsStore = false }) {
+  return [
     ...(elections > 0 && !fillsStore ? [`the leader changed: ${elections} new terms`] : []),
     ...(turnMs > TURN_MS_MAX ? [`a turn of the event loop took ${turnMs} ms of processor time`] : []),
-    ...(peakMiB > PEAK_MIB_MAX ? [`a node used ${peakMiB} MiB of memory`] : []),
     ...(share < SHARE_MIN && !fillsStore
       ? [`honest clients kept ${Math.round(100 * share)} % of their throughput`]
       : []),
@@ -126,6 +133,7 @@ export async function runAttack(name, size, change = {}) {
     const ended = cluster.nodes.filter((node) => !node.alive).map((node) => `${node.id}:\n${node.tail(20)}`);
     const peaks = await Promise.all(cluster.alive.map(({ pid }) => peakResidentMiB(pid)));
     const terms = ended.length > 0 ? [] : (await cluster.wholeAgain()).map((status) => status.term);
+    if (ended.length === 0 && attack.fillsStore !== true) await honest.served();
     return {
       ended,
       elections: Math.max(term, ...terms) - term,
@@ -178,6 +186,12 @@ class HonestClients {
     this.#acknowledged = 0;
     this.#sinceMs = nowMs;
     return rate;
+  }
+
+  /** Resolves when a further write is acknowledged. */
+  async served() {
+    const before = this.#acknowledged;
+    await waitFor('a write of an honest client', () => this.#acknowledged > before || undefined);
   }
 
   async stop() {

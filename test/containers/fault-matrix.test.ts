@@ -1,9 +1,5 @@
-import { expect, test } from 'vitest';
-
 import { ROWS } from '../matrix/rows.ts';
-import { report as print } from '../support/report.ts';
-import { reportLines } from '../support/scenarios/report-lines.ts';
-import { runScenario } from '../support/scenarios/run-scenario.ts';
+import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { ContainerCluster } from './support/cluster.ts';
 
 /**
@@ -12,17 +8,17 @@ import { ContainerCluster } from './support/cluster.ts';
  * matrix:containers` runs all rows.
  */
 const SAMPLE = new Set([6, 10, 13, 16, 18, 22, 29, 35]);
+/** The rows of `npm test`. */
+const SHORT = new Set([10, 13, 35]);
 
 const scenarios = ROWS.flatMap((row) =>
   row.type === 'scenario' && row.only?.on !== 'processes' ? [row.scenario] : [],
 );
 
-test.for(scenarios.filter(({ row, secondsMax }) => SAMPLE.has(row) && secondsMax === undefined))(
-  'row $row, $name: $promise',
-  async (scenario, context) => {
-    const report = await runScenario(scenario, (plan) => ContainerCluster.start(plan));
-    if (report.type === 'skipped') return context.skip(report.why);
-    print(reportLines(report));
-    expect(report.complaints, reportLines(report)).toEqual([]);
-  },
-);
+for (const scenario of scenarios.filter(
+  ({ row, secondsMax }) => SAMPLE.has(row) && secondsMax === undefined,
+)) {
+  testScenario(scenario, (plan) => ContainerCluster.start(plan), {
+    tags: SHORT.has(scenario.row) ? [] : ['long'],
+  });
+}

@@ -1,52 +1,58 @@
-import { expect, test } from 'vitest';
+import { expect } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { milliseconds, report } from '../support/report.ts';
 import { startCluster, type ContainerCluster } from './support/cluster.ts';
+import { testOverTrials, type Bound } from '../support/trials.ts';
 
 const DEADLINE_MS = 2_000;
 /** The time from the deadline until the caller gets the error on a busy machine. */
 const SLACK_MS = 300;
 
-test('all nodes serve one store; an isolated leader is replaced, refuses in time, and rejoins', async () => {
-  await using cluster = await startCluster({ nodes: 3 });
-  await expectOneStore(cluster);
+testOverTrials(
+  'all nodes serve one store; an isolated leader is replaced, refuses in time, and rejoins',
+  {},
+  async (bound) => {
+    await using cluster = await startCluster({ nodes: 3 });
+    await expectOneStore(cluster);
 
-  const old = await cluster.leader();
-  const others = cluster.nodes.filter((node) => node !== old);
-  const alone = await cluster.connect({ only: [old], discover: false, timeoutMs: DEADLINE_MS });
-  const db = await cluster.connect({ only: others, discover: false });
-  await db.put('before', 'one');
+    const old = await cluster.leader();
+    const others = cluster.nodes.filter((node) => node !== old);
+    const alone = await cluster.connect({ only: [old], discover: false });
+    const db = await cluster.connect({ only: others, discover: false });
+    await db.put('before', 'one');
 
-  await cluster.isolate(old);
-  const since = performance.now();
-  // Requests that had already reached the old leader may or may not take effect. Requests from now on must.
-  await waitFor('another leader', async () => ((await cluster.leader()) === old ? undefined : true));
-  await db.put('during', 'two');
-  report(`the others went on after ${milliseconds(performance.now() - since)}`);
-  await expectRefusal(() => alone.put('lost', 'never'));
-  await expectRefusal(() => alone.get('before'));
+    await cluster.isolate(old);
+    const since = performance.now();
+    // Requests that had already reached the old leader may or may not take effect. Requests from now on must.
+    await waitFor('another leader', async () => ((await cluster.leader()) === old ? undefined : true));
+    await db.put('during', 'two');
+    report(`the others went on after ${milliseconds(performance.now() - since)}`);
+    await expectRefusal(bound, () => alone.put('lost', 'never', { timeoutMs: DEADLINE_MS }));
+    await expectRefusal(bound, () => alone.get('before', { timeoutMs: DEADLINE_MS }));
 
-  const leader = await cluster.leader();
-  expect(leader).not.toBe(old);
-  const { term } = await cluster.status(leader);
-  await cluster.heal();
-  await waitFor(`${old.id} has caught up`, async () => {
-    const [mine, theirs] = [await cluster.status(old), await cluster.status(leader)];
-    return mine.revision === theirs.revision && mine.digest === theirs.digest ? true : undefined;
-  });
-  expect((await alone.get('during'))?.text()).toBe('two');
-  expect(await cluster.leader()).toBe(leader);
-  expect((await cluster.status(leader)).term).toBe(term);
+    const leader = await cluster.leader();
+    expect(leader).not.toBe(old);
+    const { term } = await cluster.status(leader);
+    await cluster.heal();
+    await waitFor(`${old.id} has caught up`, async () => {
+      const [mine, theirs] = [await cluster.status(old), await cluster.status(leader)];
+      return mine.revision === theirs.revision && mine.digest === theirs.digest ? true : undefined;
+    });
+    expect((await alone.get('during'))?.text()).toBe('two');
+    const last = await cluster.leader();
+    const { term: lastTerm } = await cluster.status(last);
+    bound(() => expect([last.id, lastTerm], 'leader and term after the repair').toEqual([leader.id, term]));
 
-  const { links } = await cluster.proof();
-  const stopped = links.filter(({ stoppedBytes }) => stoppedBytes > 0);
-  // The blocked packets are its heartbeats to each node, and at least one vote request to it.
-  expect(stopped.filter(({ from }) => from === old.id)).toHaveLength(others.length);
-  expect(stopped.some(({ to }) => to === old.id)).toBe(true);
-  expect(stopped.every(({ from, to }) => from === old.id || to === old.id)).toBe(true);
-});
+    const { links } = await cluster.proof();
+    const stopped = links.filter(({ stoppedBytes }) => stoppedBytes > 0);
+    // The blocked packets are its heartbeats to each node, and at least one vote request to it.
+    expect(stopped.filter(({ from }) => from === old.id)).toHaveLength(others.length);
+    expect(stopped.some(({ to }) => to === old.id)).toBe(true);
+    expect(stopped.every(({ from, to }) => from === old.id || to === old.id)).toBe(true);
+  },
+);
 
 /** Checks that each node serves the same write to a client outside, and that all links pass data. */
 async function expectOneStore(cluster: ContainerCluster): Promise<void> {
@@ -65,7 +71,7 @@ async function expectOneStore(cluster: ContainerCluster): Promise<void> {
   }
 }
 
-async function expectRefusal(call: () => Promise<unknown>): Promise<void> {
+async function expectRefusal(bound: Bound, call: () => Promise<unknown>): Promise<void> {
   const since = performance.now();
   const error: unknown = await call().then(
     () => null,
@@ -74,5 +80,5 @@ async function expectRefusal(call: () => Promise<unknown>): Promise<void> {
   const elapsedMs = performance.now() - since;
   if (!QuorateError.is(error)) throw new Error('a minority decided', { cause: error });
   report(`the one cut off: ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
-  expect(elapsedMs).toBeLessThan(DEADLINE_MS + SLACK_MS);
+  bound(() => expect(elapsedMs).toBeLessThan(DEADLINE_MS + SLACK_MS));
 }

@@ -1,5 +1,6 @@
 /**
  * Checks the effect of each link fault with packets of the test. No node runs, so every counted byte is from the test.
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 

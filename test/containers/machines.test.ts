@@ -1,4 +1,7 @@
-/** Faults of one machine that no row of the matrix uses. Checks their effect, and that the other nodes continue. */
+/**
+ * Faults of one machine that no row of the matrix uses. Checks their effect, and that the other nodes continue.
+ * @module-tag long
+ */
 import { readdir } from 'node:fs/promises';
 
 import { expect, test } from 'vitest';

@@ -1,21 +1,23 @@
 /**
  * Runs each attack of scripts/attacks/ at its small size. The nodes have a small heap, so that each takes only seconds.
  */
-import { expect, test } from 'vitest';
+import { expect } from 'vitest';
 
-import { attackNamed, attackNames, faultsOf, runAttack } from '../../scripts/support/attack.mjs';
+import { attackNamed, attackNames, faultsOf, missesOf, runAttack } from '../../scripts/support/attack.mjs';
+import { testOverTrials } from '../support/trials.ts';
 
 /** Not a guarantee, only a timeout. On a busy machine it takes a minute to fill the memory of three nodes. */
 const TIMEOUT_MS = 240_000;
+/** The attack of `npm test`. */
+const SHORT = 'unread-http-answers';
 
 for (const name of await attackNames()) {
   const attack = await attackNamed(name);
   if (attack.small === undefined) continue;
-  test(
-    `neither a node nor an honest client fails by ${attack.title}`,
-    async () => {
-      expect(faultsOf(await runAttack(name, 'small'), attack)).toEqual([]);
-    },
-    TIMEOUT_MS,
-  );
+  const options = { tags: name === SHORT ? ['linux'] : ['linux', 'long'], timeout: TIMEOUT_MS };
+  testOverTrials(`neither a node nor an honest client fails by ${attack.title}`, options, async (bound) => {
+    const outcome = await runAttack(name, 'small');
+    expect(faultsOf(outcome)).toEqual([]);
+    for (const miss of missesOf(outcome, attack)) bound(() => expect.fail(miss));
+  });
 }

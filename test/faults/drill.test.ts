@@ -1,8 +1,9 @@
-import { expect, test } from 'vitest';
+import { expect } from 'vitest';
 
 import { quorate } from '../cli/cli-process.ts';
 import { startCluster, type Database } from '../support/cluster.ts';
 import { report } from '../support/report.ts';
+import { testOverTrials } from '../support/trials.ts';
 
 const EVERY_MS = 10;
 /** The tolerated difference between the measurements of two clients. */
@@ -44,9 +45,9 @@ class Bystander {
   }
 }
 
-test.each(['leader-pause', 'leader-isolate'])(
-  '%s measures the interruption that another client sees, and no write is lost or fails',
-  async (fault) => {
+for (const fault of ['leader-pause', 'leader-isolate']) {
+  const title = `${fault} measures the interruption that another client sees, and no write is lost or fails`;
+  testOverTrials(title, { tags: ['long'] }, async (bound) => {
     await using cluster = await startCluster({ env: { QUORATE_DRILLS: 'true' } });
     const db = await cluster.connect();
     await db.put('bystander/0', '');
@@ -68,7 +69,7 @@ test.each(['leader-pause', 'leader-isolate'])(
     const { node, measured } = JSON.parse(ended.out);
     expect(node).toBe(struck.id);
     expect(measured).toMatchObject({ lostWrites: 0, doubleWrites: 0, staleReads: 0 });
-    expect(measured.leader, 'the fault was one').not.toBe(struck.id);
+    bound(() => expect(measured.leader, 'the fault was one').not.toBe(struck.id));
     expect(measured.noticedMs).toBeLessThanOrEqual(measured.electedMs);
     expect(measured.writes.failed).toEqual({});
     const slackMs = APART_MS + measured.pausedMs + bystander.pausedMs;
@@ -76,6 +77,6 @@ test.each(['leader-pause', 'leader-isolate'])(
       `${fault}: noticed after ${measured.noticedMs} ms, ${measured.leader} led after ${measured.electedMs} ms; without an ` +
         `acknowledged write for ${measured.writes.gapMs} ms, and somebody else for ${Math.round(bystander.gapMs)} ms`,
     );
-    expect(Math.abs(measured.writes.gapMs - bystander.gapMs)).toBeLessThanOrEqual(slackMs);
-  },
-);
+    bound(() => expect(Math.abs(measured.writes.gapMs - bystander.gapMs)).toBeLessThanOrEqual(slackMs));
+  });
+}

@@ -1,4 +1,7 @@
-/** Clients of etcd's API while leaders fail: no answer is impossible, and a watch misses nothing. */
+/**
+ * Clients of etcd's API while leaders fail: no answer is impossible, and a watch misses nothing.
+ * @module-tag long
+ */
 import { setImmediate as turn } from 'node:timers/promises';
 
 import { expect, test } from 'vitest';

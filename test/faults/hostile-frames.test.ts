@@ -1,12 +1,14 @@
-import { expect, test } from 'vitest';
+/** @module-tag long */
+import { expect } from 'vitest';
 
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../src/wire/versions.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
 import { startCluster } from '../support/cluster.ts';
 import { ATTACKS } from '../support/hostile.ts';
 import { report } from '../support/report.ts';
+import { testOverTrials } from '../support/trials.ts';
 
-test('invalid data on either port closes only the connection that sent it', async () => {
+testOverTrials('invalid data on either port closes only the connection that sent it', {}, async (bound) => {
   await using cluster = await startCluster({ nodes: 3 });
   const db = await cluster.connect();
   // The attacker also runs in this process, so the honest client creates its session first.
@@ -49,6 +51,6 @@ test('invalid data on either port closes only the connection that sent it', asyn
   expect(written.length).toBeGreaterThan(0);
   expect(cluster.nodes.map((node) => node.pid)).toEqual(pids);
   const after = await caughtUp(cluster);
-  expect(after.map((status) => status.term)).toEqual(before.map((status) => status.term));
+  bound(() => expect(after.map((status) => status.term)).toEqual(before.map((status) => status.term)));
   expect(new Set(after.map(stateOf)).size).toBe(1);
 });

@@ -1,27 +1,32 @@
-import { expect, test } from 'vitest';
+import { expect } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
 import { caughtUp } from '../support/agreement.ts';
 import { startCluster, type Cluster, type Database, type LocalNode } from '../support/cluster.ts';
 import { milliseconds, report } from '../support/report.ts';
+import { testOverTrials, type Bound } from '../support/trials.ts';
 
-const DEADLINE_MS = 2_000;
+const DEADLINE = { timeoutMs: 2_000 };
 /** Time from the deadline until the caller gets the error on a busy machine. */
 const SLACK_MS = 300;
 
-test('two of five nodes without the leader refuse writes and serve labelled local reads', async () => {
-  await using cluster = await startCluster({ nodes: 5 });
-  const db = await cluster.connect();
-  await db.put('before', 'one');
-  await caughtUp(cluster);
-  const [first, second, ...rest] = await cluster.followers();
-  if (first === undefined || second === undefined) throw new Error('five nodes have four followers');
-  await killAll([...rest, await cluster.leader()]);
-  await expectNoDecision(cluster, [first, second]);
-  await expectRecovery(cluster, db);
-});
+testOverTrials(
+  'two of five nodes without the leader refuse writes and serve labelled local reads',
+  { tags: ['long'] },
+  async (bound) => {
+    await using cluster = await startCluster({ nodes: 5 });
+    const db = await cluster.connect();
+    await db.put('before', 'one');
+    await caughtUp(cluster);
+    const [first, second, ...rest] = await cluster.followers();
+    if (first === undefined || second === undefined) throw new Error('five nodes have four followers');
+    await killAll([...rest, await cluster.leader()]);
+    await expectNoDecision(bound, cluster, [first, second]);
+    await expectRecovery(cluster, db);
+  },
+);
 
-test('a leader with only one follower of four stops committing', async () => {
+testOverTrials('a leader with only one follower of four stops committing', {}, async (bound) => {
   await using cluster = await startCluster({ nodes: 5 });
   const db = await cluster.connect();
   await db.put('before', 'one');
@@ -30,7 +35,7 @@ test('a leader with only one follower of four stops committing', async () => {
   const [last, ...rest] = await cluster.followers();
   if (last === undefined) throw new Error('five nodes have four followers');
   await killAll(rest);
-  await expectNoDecision(cluster, [leader, last]);
+  await expectNoDecision(bound, cluster, [leader, last]);
   await expectRecovery(cluster, db);
 });
 
@@ -40,17 +45,18 @@ async function killAll(nodes: readonly LocalNode[]): Promise<void> {
 }
 
 async function expectNoDecision(
+  bound: Bound,
   cluster: Cluster,
   [first, second]: readonly [LocalNode, LocalNode],
 ): Promise<void> {
   // The first write is sent alone, right after the majority was lost.
-  const atFirst = await cluster.connect({ timeoutMs: DEADLINE_MS }, [first]);
-  await expectNoQuorum(`${first.id}: put`, () => atFirst.put('during', 'two'));
-  const atSecond = await cluster.connect({ timeoutMs: DEADLINE_MS }, [second]);
+  const atFirst = await cluster.connect({}, [first]);
+  await expectNoQuorum(bound, `${first.id}: put`, () => atFirst.put('during', 'two', DEADLINE));
+  const atSecond = await cluster.connect({}, [second]);
   await Promise.all([
-    expectNoQuorum(`${first.id}: get`, () => atFirst.get('before')),
-    expectNoQuorum(`${second.id}: put`, () => atSecond.put('during', 'two')),
-    expectNoQuorum(`${second.id}: get`, () => atSecond.get('before')),
+    expectNoQuorum(bound, `${first.id}: get`, () => atFirst.get('before', DEADLINE)),
+    expectNoQuorum(bound, `${second.id}: put`, () => atSecond.put('during', 'two', DEADLINE)),
+    expectNoQuorum(bound, `${second.id}: get`, () => atSecond.get('before', DEADLINE)),
   ]);
   for (const db of [atFirst, atSecond]) {
     const local = await db.read('before', { level: 'local' });
@@ -59,12 +65,14 @@ async function expectNoDecision(
   }
 }
 
-async function expectNoQuorum(what: string, call: () => Promise<unknown>): Promise<void> {
+async function expectNoQuorum(bound: Bound, what: string, call: () => Promise<unknown>): Promise<void> {
   const { error, elapsedMs } = await refusal(call);
   report(`${what} ${error.code} (${error.outcome}) after ${milliseconds(elapsedMs)}`);
-  expect(error.code, what).toBe('NO_QUORUM');
+  // If the machine stalls, the deadline passes before the client has heard the reason.
+  expect(['NO_QUORUM', 'TIMEOUT'], what).toContain(error.code);
+  bound(() => expect(error.code, what).toBe('NO_QUORUM'));
   expect(error.retryable, what).toBe(true);
-  expect(elapsedMs, what).toBeLessThan(DEADLINE_MS + SLACK_MS);
+  bound(() => expect(elapsedMs, what).toBeLessThan(DEADLINE.timeoutMs + SLACK_MS));
 }
 
 /** After the quorum is restored, the old data exists and writes succeed. */

@@ -1,9 +1,13 @@
-/** Sends many requests at once, as a program does that uses the cluster like a local folder. */
+/**
+ * Sends many requests at once, as a program does that uses the cluster like a local folder.
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 
 import { connect } from '../../src/client/index.ts';
 import { startCluster } from '../support/cluster.ts';
 import { MIB, peakResidentBytes } from '../support/scenarios/memory.ts';
+import { testOverTrials } from '../support/trials.ts';
 
 const LARGE = new Uint8Array(MIB).fill(7);
 const READS = 600;
@@ -13,17 +17,22 @@ const WRITES_EACH = 20;
 /** A node uses about 85 MiB before. Holding all answers would take another `READS` MiB. */
 const PEAK_MIB_MAX = 350;
 
-test('hundreds of large concurrent reads all succeed, without much memory and without a leader change', async () => {
-  await using cluster = await startCluster();
-  const db = await cluster.connect({ timeoutMs: 60_000 });
-  await db.put('large', LARGE);
-  const leader = await cluster.leader();
-  const { term } = await leader.status();
-  const entries = await Promise.all(Array.from({ length: READS }, () => db.get('large')));
-  expect(entries.every((entry) => entry?.value.length === MIB)).toBe(true);
-  expect((await leader.status()).term).toBe(term);
-  expect((await peakResidentBytes(leader.pid)) / MIB).toBeLessThan(PEAK_MIB_MAX);
-});
+testOverTrials(
+  'hundreds of large concurrent reads all succeed, without much memory and without a leader change',
+  { tags: ['linux'] },
+  async (bound) => {
+    await using cluster = await startCluster();
+    const db = await cluster.connect({ timeoutMs: 60_000 });
+    await db.put('large', LARGE);
+    const leader = await cluster.leader();
+    const { term } = await leader.status();
+    const entries = await Promise.all(Array.from({ length: READS }, () => db.get('large')));
+    expect(entries.every((entry) => entry?.value.length === MIB)).toBe(true);
+    const after = await leader.status();
+    bound(() => expect(after.term).toBe(term));
+    expect((await peakResidentBytes(leader.pid)) / MIB).toBeLessThan(PEAK_MIB_MAX);
+  },
+);
 
 test('many large values are deleted at once, and each answer contains the deleted value', async () => {
   await using cluster = await startCluster();

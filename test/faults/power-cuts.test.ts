@@ -1,3 +1,4 @@
+/** @module-tag power-cuts */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -22,19 +23,25 @@ test('after three power cuts of all nodes under load, every acknowledged write e
   expect(verdicts.map(({ againAfterMs }) => againAfterMs !== null)).toEqual([false, true, false]);
 });
 
-test('nodes whose syncs do nothing lose acknowledged writes in the same power cuts', async () => {
+test('nodes whose syncs do nothing lose acknowledged writes in the same power cuts', {
+  tags: ['long', 'cc'],
+}, async () => {
   const [verdict] = await play({ cuts: 1, nodes: 3, seed: SEED, noFsync: true });
   expect(verdict?.lost).toBeGreaterThan(0);
 });
 
-test('a script that is killed under load leaves no mounted disk, running node or file', async () => {
+test('a script that is killed under load leaves no mounted disk, running node or file', {
+  tags: ['long'],
+}, async () => {
   await killedOnce('three nodes run', async (folder) => {
     const nodes = (await commandsWith(folder)).filter((command) => command.includes('--data'));
     return nodes.length === 3;
   });
 });
 
-test('a script that is killed while it mounts its disks leaves nothing behind either', async () => {
+test('a script that is killed while it mounts its disks leaves nothing behind either', {
+  tags: ['long'],
+}, async () => {
   await killedOnce('it mounts the first', (folder) => existsSync(`${folder}/rack-1-disk-1`));
 });
 
@@ -58,7 +65,7 @@ async function killedOnce(
 }
 
 async function play(plan: Plan): Promise<readonly Verdict[]> {
-  const room = await MachineRoom.open('ext4', report);
+  const room = await MachineRoom.open('ext4');
   const verdicts: Verdict[] = [];
   try {
     await playPowerCuts(room, plan, (verdict) => verdicts.push(verdict));

@@ -1,9 +1,9 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 
 import { QuorateError } from '../../src/client/index.ts';
 import { exactlyOnce } from '../support/scenarios/sessions.ts';
-import { reportLines } from '../support/scenarios/report-lines.ts';
-import { runScenario } from '../support/scenarios/run-scenario.ts';
+import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { startCluster } from '../support/cluster.ts';
 import { ProcessCluster } from '../support/faults/process-cluster.ts';
 import { report } from '../support/report.ts';
@@ -12,12 +12,7 @@ const WRITERS = 16;
 const KILLS = 3;
 const WRITES_BETWEEN = 150;
 
-test('a thousand increments take effect once each despite lost replies and killed leaders, and all results are known', async (context) => {
-  const played = await runScenario(exactlyOnce(1_000), (plan) => ProcessCluster.start(plan));
-  if (played.type === 'skipped') return context.skip(played.why);
-  report(reportLines(played));
-  expect(played.complaints).toEqual([]);
-});
+testScenario(exactlyOnce(1_000), (plan) => ProcessCluster.start(plan));
 
 test('with default settings, writers see a killed leader as a pause and get no error', async () => {
   await using cluster = await startCluster({ nodes: 3 });

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';
@@ -5,6 +6,7 @@ import { report } from '../support/report.ts';
 import { crowded, farBehind, servingNodesFail, snapshotInstalled } from '../support/watch-audit/plays.ts';
 import type { Outcome } from '../support/watch-audit/plays.ts';
 import { Writers } from '../support/watch-audit/writers.ts';
+import { testOverTrials } from '../support/trials.ts';
 
 /** The smallest allowed setting. */
 const SNAPSHOTS_OFTEN = ['--snapshot-log-bytes', '65536'];
@@ -14,13 +16,17 @@ function expectTruth({ revisions, untruths, figures }: Outcome): void {
   expect(untruths).toEqual([]);
 }
 
-test('while serving nodes are killed and paused, each watch receives every revision once, complete and in order', async () => {
-  await using cluster = await startCluster();
-  const outcome = await servingNodesFail(cluster, 2);
-  expectTruth(outcome);
-  expect(outcome.revisions).toBeGreaterThan(100);
-  expect(outcome.figures['left a stopped node within, ms']).toBeLessThan(5_000);
-});
+testOverTrials(
+  'while serving nodes are killed and paused, each watch receives every revision once, complete and in order',
+  {},
+  async (bound) => {
+    await using cluster = await startCluster();
+    const outcome = await servingNodesFail(cluster, 2);
+    expectTruth(outcome);
+    bound(() => expect(outcome.revisions).toBeGreaterThan(100));
+    bound(() => expect(outcome.figures['left a stopped node within, ms']).toBeLessThan(5_000));
+  },
+);
 
 test('a paused watch gets all events from history; if that was trimmed, it is notified and continues from the floor', async () => {
   await using cluster = await startCluster();

@@ -1,4 +1,4 @@
-import { afterAll, expect, test } from 'vitest';
+import { afterAll } from 'vitest';
 
 import { containerCapabilities } from '../containers/support/capabilities.ts';
 import { ContainerCluster } from '../containers/support/cluster.ts';
@@ -8,10 +8,9 @@ import { able } from '../support/faults/vocabulary.ts';
 import type { Capabilities } from '../support/faults/vocabulary.ts';
 import { publishMatrix } from '../support/scenarios/publish.ts';
 import type { Playable } from '../support/scenarios/publish.ts';
-import { reportLines } from '../support/scenarios/report-lines.ts';
 import { addResults, CLUSTERS } from '../support/scenarios/results.ts';
 import type { ClusterKind } from '../support/scenarios/results.ts';
-import { runScenario } from '../support/scenarios/run-scenario.ts';
+import { testScenario } from '../support/scenarios/scenario-test.ts';
 import type { Report, StartCluster } from '../support/scenarios/scenario.ts';
 import { ROWS } from './rows.ts';
 import type { ScenarioRow } from './rows.ts';
@@ -32,14 +31,7 @@ const playable = ROWS.flatMap((row) => (row.type === 'scenario' ? [playableOf(ro
 
 for (const { scenario, unableOn } of playable) {
   if (unableOn[kind] !== undefined || wanted?.includes(scenario.row) === false) continue;
-  const limit = scenario.secondsMax === undefined ? {} : { timeout: scenario.secondsMax * 1_000 };
-  test(`row ${scenario.row}, ${scenario.name}: ${scenario.promise}`, limit, async (context) => {
-    const report = await runScenario(scenario, START[kind]);
-    if (report.type === 'skipped') return context.skip(report.why);
-    reports.push(report);
-    process.stdout.write(`${reportLines(report)}\n`);
-    expect(report.complaints, reportLines(report)).toEqual([]);
-  });
+  testScenario(scenario, START[kind], { onReport: (report) => reports.push(report) });
 }
 
 /** A run of some rows updates only these. The published page shows the date and commit of each row. */

@@ -13,6 +13,7 @@ import type { StartCluster } from '../support/scenarios/scenario.ts';
 import { accountOf } from '../support/soak/account.ts';
 import { drawPlan, planLines } from '../support/soak/plan.ts';
 import { soakScenario } from '../support/soak/play.ts';
+import { faultsIn } from '../support/scenarios/scenario.ts';
 
 /** The options of a lane, set by scripts/soak.mjs. */
 interface Lane {
@@ -51,7 +52,7 @@ test('acknowledged writes survive all generated faults', { timeout: 24 * 3_600_0
     const report = await runScenario(soak.scenario, start);
     if (report.type === 'skipped') throw new Error(report.why);
     await appendFile(lane.file, `${JSON.stringify(accountOf(plan, lane.cluster, soak, report))}\n`);
-    if (report.complaints.length > 0) broken.push(reportLines(report));
+    if (faultsIn(report).length > 0) broken.push(reportLines(report));
   }
   expect(broken, broken.join('\n')).toEqual([]);
 });

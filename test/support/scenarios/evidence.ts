@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { FaultableCluster } from '../faults/vocabulary.ts';
 import type { LeaderTrace } from './leader-trace.ts';
 import type { Recorder } from './recorder.ts';
-import type { Report } from './scenario.ts';
+import { faultsIn, type Report } from './scenario.ts';
 
 const FOLDER = path.join(tmpdir(), 'quorate-failed-scenarios');
 
@@ -27,7 +27,7 @@ export async function keepEvidence(
   for (const node of cluster.nodes) {
     await writeFile(path.join(folder, `${node.id}.log`), (await cluster.said(node)).join('\n'));
   }
-  await writeFile(path.join(folder, 'complaints.txt'), report.complaints.join('\n'));
+  await writeFile(path.join(folder, 'complaints.txt'), faultsIn(report).join('\n'));
   process.stderr.write(`evidence of row ${report.scenario.row}: ${folder}\n`);
   return folder;
 }

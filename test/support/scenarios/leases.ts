@@ -64,7 +64,7 @@ export const leasesAcrossFailover: Scenario = {
     stage.proveKills(KILLS);
     if (kept.lost.aborted)
       stage.complain(`the lease that was kept alive is lost: ${String(kept.lost.reason)}`);
-    stage.measure('keys of the lease that is kept alive', (await db.leases.get(kept.id))?.keyCount ?? -1, {
+    stage.require('keys of the lease that is kept alive', (await db.leases.get(kept.id))?.keyCount ?? -1, {
       atLeast: 0,
     });
     await kept.revoke();
@@ -151,13 +151,13 @@ export const leasesTogether: Scenario = {
     await Promise.all(Array.from({ length: PUTTING_LANES }, putting));
     const grantedMs = stage.now;
     stage.prove('all were granted before the first could end', () => grantedMs < endMs);
-    stage.measure('keys before', await keysOfCrowd(db), { atLeast: CROWD / KEY_EVERY });
+    stage.require('keys before', await keysOfCrowd(db), { atLeast: CROWD / KEY_EVERY });
     const sinceMs = endMs - 100;
     await stage.pass(endMs - stage.now);
     while (await someLease(db)) await stage.pass(20);
     stage.measureMs('all gone after', stage.now - endMs, { atMost: LATE_MS_MAX });
     stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
-    stage.measure('keys after', await keysOfCrowd(db), { atMost: 0 });
+    stage.require('keys after', await keysOfCrowd(db), { atMost: 0 });
   },
 };
 

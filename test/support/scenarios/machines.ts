@@ -88,8 +88,8 @@ export const disksFill: Scenario = {
     const written = stage.recorded.filter(
       (each) => each.operation.callMs >= fullMs && isAcknowledgedWrite(each),
     );
-    stage.measure('puts acknowledged meanwhile', written.filter(isPut).length, { atMost: 0 });
-    stage.measure('other writes', written.length, { atLeast: 1 });
+    stage.require('puts acknowledged meanwhile', written.filter(isPut).length, { atMost: 0 });
+    stage.require('other writes', written.length, { atLeast: 1 });
 
     await stage.cluster.heal();
     const freedMs = stage.now;

@@ -233,7 +233,7 @@ export const rejoined: Scenario = {
 /** From the last change of the links on. Before that, a node may still have been connected with a majority. */
 async function minorityRefuses(stage: Stage, nodes: readonly FaultNode[], cutMs: number): Promise<void> {
   await stage.pass(CUT_MS - (stage.now - cutMs));
-  stage.requireRefusals(nodes, cutMs, stage.now);
+  await stage.requireRefusals(nodes, cutMs, stage.now);
 }
 
 /** After the network is repaired, the clients of every node must be served within 2 E. */

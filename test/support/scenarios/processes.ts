@@ -135,7 +135,7 @@ export const rollingRestart: Scenario = {
     const failed = stage.recorded
       .slice(before)
       .filter(({ pinnedTo, code }) => pinnedTo === null && code !== null);
-    stage.measure('failed calls', failed.length, { atMost: 0 });
+    stage.require('failed calls', failed.length, { atMost: 0 });
     stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: 500 });
   },
 };

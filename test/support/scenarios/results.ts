@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, release } from 'node:os';
 
 import { measureText } from './report-lines.ts';
-import type { Report } from './scenario.ts';
+import { faultsIn, type Report } from './scenario.ts';
 
 export const CLUSTERS = ['processes', 'containers'] as const;
 export type ClusterKind = (typeof CLUSTERS)[number];
@@ -35,19 +35,22 @@ export async function readResults(file: URL): Promise<Results> {
   return results;
 }
 
-/** Adds results. They replace earlier ones of the same scenario on the same kind of cluster. */
+/** Adds the last trial of each scenario. It replaces the earlier result on the same kind of cluster. */
 export async function addResults(file: URL, kind: ClusterKind, reports: readonly Report[]): Promise<Results> {
   const known = await readResults(file);
-  const fresh = reports.map(({ scenario, ...report }) => {
-    const name = nameOf(scenario);
-    return [name, { ...known[name], [kind]: resultOf({ scenario, ...report }) }] as const;
+  const fresh = reports.map((report) => {
+    const name = nameOf(report.scenario);
+    const trials = reports.filter(({ scenario }) => scenario === report.scenario);
+    return [name, { ...known[name], [kind]: resultOf(report, trials) }] as const;
   });
   const results = { ...known, ...Object.fromEntries(fresh) };
   await writeFile(file, `${JSON.stringify(results, null, 2)}\n`);
   return results;
 }
 
-function resultOf(report: Report): Result {
+function resultOf(report: Report, trials: readonly Report[]): Result {
+  const missed = trials.filter(({ misses }) => misses.length > 0).length;
+  const repeated = trials.length > 1 ? [`${missed} of ${trials.length} trials missed a limit`] : [];
   return {
     at: new Date().toISOString().slice(0, 16).replace('T', ' '),
     commit: commit(),
@@ -55,8 +58,8 @@ function resultOf(report: Report): Result {
     operations: report.operations,
     longestGapMs: Math.round(report.longestGapMs),
     machineLateMs: Math.round(report.machineLateMs),
-    seen: report.measures.map(measureText),
-    complaints: report.complaints.map((complaint) => complaint.split('\n')[0] ?? ''),
+    seen: [...report.measures.map(measureText), ...repeated],
+    complaints: faultsIn(report).map((complaint) => complaint.split('\n')[0] ?? ''),
   };
 }
 

@@ -8,6 +8,7 @@ import { LeaderTrace } from './leader-trace.ts';
 import { auditLogs, readStoredLog } from './log-audit.ts';
 import type { StoredLog } from './log-audit.ts';
 import { isAcknowledgedWrite, Recorder } from './recorder.ts';
+import { faultsIn } from './scenario.ts';
 import type { Report, Scenario, Skipped, StartCluster } from './scenario.ts';
 import { longestGapMs } from './service.ts';
 import { Stage } from './stage.ts';
@@ -61,7 +62,7 @@ export async function runScenario(
   if (endAfter !== undefined && complaints.some((each) => endAfter.test(each))) await trace.stop();
   else complaints.push(...(await judgeRest(cluster, recorder, trace, watchers)));
   const report = describeRun({ scenario, stage, recorder, trace, lateness, complaints, startedAt });
-  if (evidence && report.complaints.length > 0) await keepEvidence(report, cluster, recorder, trace);
+  if (evidence && faultsIn(report).length > 0) await keepEvidence(report, cluster, recorder, trace);
   return report;
 }
 
@@ -169,7 +170,8 @@ function describeRun({ scenario, stage, recorder, trace, lateness, complaints, s
     leaderChanges: Math.max(0, trace.termsLedAfter(0) - 1),
     machineLateMs: lateness.worstMs,
     measures: stage.measures,
-    complaints: [...complaints, ...tooFew],
+    complaints,
+    misses: [...stage.misses, ...tooFew],
     seconds: (performance.now() - startedAt) / 1_000,
   };
 }

@@ -11,7 +11,7 @@ export interface Scenario {
   readonly promise: string;
   readonly nodes: 3 | 5;
   readonly needs: readonly FaultName[];
-  /** A run with fewer operations does not count. */
+  /** A run with fewer operations misses a bound on throughput. */
   readonly operationsMin: number;
   /** The time limit of a run, if the default is too short. */
   readonly secondsMax?: number;
@@ -66,9 +66,16 @@ export interface Report {
   /** The longest delay of a timer on this machine. Limits in milliseconds are extended by a part of it (stage.ts). */
   readonly machineLateMs: number;
   readonly measures: readonly Measure[];
-  /** One sentence for each violation. If there is none, the run passed. */
+  /** One sentence for each violation of safety or progress. A single one fails the test. */
   readonly complaints: readonly string[];
+  /** One sentence for each missed bound on time, throughput or a count. See ../trials.ts. */
+  readonly misses: readonly string[];
   readonly seconds: number;
+}
+
+/** Returns the complaints and the missed bounds of a run. */
+export function faultsIn({ complaints, misses }: Report): readonly string[] {
+  return [...complaints, ...misses];
 }
 
 /** The default upper limit of the election timeout. It is the unit of the fault matrix. */

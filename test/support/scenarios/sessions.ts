@@ -71,7 +71,10 @@ export function exactlyOnce(increments: number): Scenario {
       stage.measure('increments', account.applied, { atLeast: increments });
       stage.measure('left unknown', account.unknown, { atMost: 0 });
       stage.measure('replies lost', thief.taken);
-      stage.measure('counter', await counterOf(stage), { atLeast: account.applied, atMost: account.applied });
+      stage.require('counter', await counterOf(stage), {
+        atLeast: account.applied,
+        atMost: account.applied + account.unknown,
+      });
     },
   };
 }

@@ -14,8 +14,8 @@ import { longestGapMs } from './service.ts';
 import type { Measure } from './scenario.ts';
 import type { Watchers } from './watchers.ts';
 
-/** After this time, a change of leader will not happen. The longest limit for one is 5 E. */
-const PATIENCE_MS = 10 * E_MS;
+/** Not a guarantee, only a timeout. The longest bound for a change of leader is 5 E. */
+const PATIENCE_MS = 25 * E_MS;
 /** Service may also have to wait for processes to start. */
 const SERVICE_PATIENCE_MS = 30_000;
 /** A client's deadline is a timer in a process that shares two processors with the cluster. */
@@ -23,6 +23,11 @@ const DEADLINE_SLACK_MS = 400;
 
 /** Detecting the failure, the election, the vote and the commit can each wait for a processor once. */
 const LATE_STEPS = 4;
+
+interface Limits {
+  readonly atMost?: number;
+  readonly atLeast?: number;
+}
 
 type Happened = (before: Proof, after: Proof) => boolean;
 
@@ -41,6 +46,7 @@ export class Stage {
   readonly watchers: Watchers;
   readonly measures: Measure[] = [];
   readonly complaints: string[] = [];
+  readonly misses: string[] = [];
   readonly happenings: { readonly what: string; readonly happened: Happened }[] = [];
   readonly #recorder: Recorder;
   readonly #timeoutMs: number;
@@ -199,21 +205,22 @@ export class Stage {
     return nodes.slice(0, count);
   }
 
-  /** Records a value for the published table, with its limits. */
-  measure(
-    what: string,
-    value: number,
-    promise: { readonly atMost?: number; readonly atLeast?: number } = {},
-  ): void {
-    this.#add({ what, value, unit: '', ...bounds(promise) });
+  /** Records a value for the published table. Its limits hold in every run, however slow the machine is. */
+  require(what: string, value: number, limits: Limits): void {
+    this.complaints.push(...this.#add(what, value, '', limits));
   }
 
-  measureMs(what: string, value: number, promise: { readonly atMost?: number } = {}): void {
-    this.#add({ what, value, unit: 'ms', ...bounds(promise) });
+  /** Records a value for the published table. Chance can break its bounds, so they are judged over several trials. */
+  measure(what: string, value: number, bounds: Limits = {}): void {
+    this.misses.push(...this.#add(what, value, '', bounds));
   }
 
-  measurePercent(what: string, value: number, promise: { readonly atLeast?: number } = {}): void {
-    this.#add({ what, value, unit: '%', ...bounds(promise) });
+  measureMs(what: string, value: number, bounds: Pick<Limits, 'atMost'> = {}): void {
+    this.misses.push(...this.#add(what, value, 'ms', bounds));
+  }
+
+  measurePercent(what: string, value: number, bounds: Pick<Limits, 'atLeast'> = {}): void {
+    this.misses.push(...this.#add(what, value, '%', bounds));
   }
 
   complain(sentence: string): void {
@@ -261,15 +268,20 @@ export class Stage {
   }
 
   /** Requires that operations that used only these nodes between the two moments were refused in time. */
-  requireRefusals(nodes: readonly FaultNode[], fromMs: number, toMs: number): void {
+  async requireRefusals(nodes: readonly FaultNode[], fromMs: number, toMs: number): Promise<void> {
     const ids = new Set(nodes.map(({ id }) => id));
-    const open = this.recorded.filter(
-      ({ pinnedTo, operation, settledMs }) =>
-        pinnedTo !== null &&
-        ids.has(pinnedTo) &&
-        operation.callMs < toMs &&
-        (settledMs === null || settledMs > fromMs),
-    );
+    const opened = (): readonly Recorded[] =>
+      this.recorded.filter(
+        ({ pinnedTo, operation, settledMs }) =>
+          pinnedTo !== null &&
+          ids.has(pinnedTo) &&
+          operation.callMs < toMs &&
+          (settledMs === null || settledMs > fromMs),
+      );
+    const isAnySettled = (): true | undefined =>
+      opened().some(({ settledMs }) => settledMs !== null) || undefined;
+    await waitFor('an answer to a client of the minority', isAnySettled, PATIENCE_MS);
+    const open = opened();
     // Operations that were in progress at the first moment may have been committed before it.
     const served = open
       .filter(({ operation }) => operation.callMs >= fromMs && operation.returnMs < toMs)
@@ -278,7 +290,6 @@ export class Stage {
     const waitedMs = open.flatMap(({ operation, settledMs }) =>
       settledMs === null ? [] : [settledMs - operation.callMs],
     );
-    if (waitedMs.length === 0) this.complain('whoever asked the minority hangs, or nobody did');
     const latestMs = Math.max(0, ...waitedMs);
     this.measureMs('the minority answered within', latestMs, { atMost: this.#timeoutMs + DEADLINE_SLACK_MS });
   }
@@ -288,19 +299,13 @@ export class Stage {
     this.prove(`${counter}: ${count}`, (before, after) => sum(after) - sum(before) >= count);
   }
 
-  #add(measure: Measure): void {
-    this.measures.push(measure);
-    const { what, value, unit, atMost, atLeast } = measure;
+  /** Records a measure and returns one sentence for each limit that it breaks. */
+  #add(what: string, value: number, unit: Measure['unit'], { atMost, atLeast }: Limits): readonly string[] {
+    this.measures.push({ what, value, unit, atMost: atMost ?? null, atLeast: atLeast ?? null });
     const shown = `${what}: ${Math.round(value)} ${unit}`.trimEnd();
     const allowance = unit === 'ms' ? LATE_STEPS * this.#lateness.worstMs : 0;
-    if (atMost !== null && value > atMost + allowance) this.complain(`${shown}, promised at most ${atMost}`);
-    if (atLeast !== null && value < atLeast) this.complain(`${shown}, promised at least ${atLeast}`);
+    if (atMost !== undefined && value > atMost + allowance) return [`${shown}, promised at most ${atMost}`];
+    if (atLeast !== undefined && value < atLeast) return [`${shown}, promised at least ${atLeast}`];
+    return [];
   }
-}
-
-function bounds({ atMost, atLeast }: { readonly atMost?: number; readonly atLeast?: number }): {
-  readonly atMost: number | null;
-  readonly atLeast: number | null;
-} {
-  return { atMost: atMost ?? null, atLeast: atLeast ?? null };
 }

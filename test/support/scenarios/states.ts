@@ -66,7 +66,7 @@ export const restored: Scenario = {
         stage.prove('another cluster has the data', () => newId !== null && newId !== clusterId);
         const found = await db.getMany(Array.from({ length: KEYS }, (_, place) => key(place)));
         const right = found.filter((record, place) => record?.text() === `value ${place}`);
-        stage.measure('acknowledged puts that are there', right.length, { atLeast: KEYS });
+        stage.require('acknowledged puts that are there', right.length, { atLeast: KEYS });
         const old = await newestRevision(stage);
         const refused = await db.get(key(0), { atRevision: old }).catch((error: unknown) => error);
         if (!QuorateError.is(refused) || refused.code !== 'COMPACTED')

@@ -2,6 +2,7 @@
 import type { Report } from '../scenarios/scenario.ts';
 import type { SoakPlan } from './plan.ts';
 import type { SoakScenario } from './play.ts';
+import { faultsIn } from '../scenarios/scenario.ts';
 
 export interface Account {
   readonly seed: number;
@@ -46,6 +47,6 @@ export function accountOf(
     servedAfterHealMs: Math.round(Math.max(0, ...healed)),
     machineLateMs: Math.round(report.machineLateMs),
     faults: Object.fromEntries(counts),
-    violations: report.complaints,
+    violations: faultsIn(report),
   };
 }

@@ -1,0 +1,30 @@
+import { expect, type TestOptions } from 'vitest';
+
+import { report as print } from '../report.ts';
+import { testOverTrials } from '../trials.ts';
+import { reportLines } from './report-lines.ts';
+import { runScenario } from './run-scenario.ts';
+import type { Report, Scenario, StartCluster } from './scenario.ts';
+
+interface ScenarioTest extends Pick<TestOptions, 'tags'> {
+  /** Receives the report of each trial. */
+  readonly onReport?: (report: Report) => void;
+}
+
+/** Defines the test of a scenario. A complaint fails it at once; missed bounds are judged over trials. */
+export function testScenario(
+  scenario: Scenario,
+  start: StartCluster,
+  { onReport, ...options }: ScenarioTest = {},
+): void {
+  const { row, name, promise, secondsMax } = scenario;
+  const limit = secondsMax === undefined ? {} : { timeout: secondsMax * 1_000 };
+  testOverTrials(`row ${row}, ${name}: ${promise}`, { ...options, ...limit }, async (bound, context) => {
+    const report = await runScenario(scenario, start);
+    if (report.type === 'skipped') return context.skip(report.why);
+    onReport?.(report);
+    print(reportLines(report));
+    expect(report.complaints, reportLines(report)).toEqual([]);
+    for (const miss of report.misses) bound(() => expect.fail(miss));
+  });
+}
