@@ -1,6 +1,6 @@
 /**
- * Provides the base image for a node's image: the official Node image, or an image with this machine's Node if no
- * registry is reachable.
+ * Provides the image below a node's image, and the image with the tools for faults. Both come from the official Node
+ * image, or from this machine's programs if no registry is reachable.
  */
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,27 +8,34 @@ import path from 'node:path';
 
 import { attempt, linesOf, run } from './command.mjs';
 import { EngineMissing } from './missing.mjs';
+import { FAULT_TOOLS, findProgram, inWords, missingOf } from './system-packages.mjs';
 
-/** @typedef {Readonly<Record<string, string>>} Env */
+/**
+ * @typedef {Readonly<Record<string, string>>} Env
+ * @typedef {object} BaseImages
+ * @property {string} base has Node
+ * @property {string} tools has Node and `TOOLS`
+ */
 
-/** For networks that drop packets. If the registry's name is unknown, the pull fails at once. */
-const PULL_TIMEOUT_S = 120;
+/** For a slow download. The engine gives up by itself on a registry that it cannot reach. */
+const DOWNLOAD_TIMEOUT_MS = 120_000;
+/** The optional programs run on this machine, not in containers. */
+const TOOLS = FAULT_TOOLS.filter(({ optional }) => optional !== true);
 
 /**
  * @param {string} dockerfile its text, which names the image it would have
- * @param {Env} env @param {(line: string) => void} print @returns {Promise<string>} its name
+ * @param {Env} env @param {(line: string) => void} print @returns {Promise<BaseImages>}
  */
-export async function provideBaseImage(dockerfile, env, print) {
-  const local = `quorate-base:node-${process.versions.node}-${process.arch}`;
+export async function provideBaseImages(dockerfile, env, print) {
   const wanted = /^ARG BASE_IMAGE=(\S+)$/mu.exec(dockerfile)?.[1];
   if (wanted === undefined) throw new Error('cluster/Dockerfile names no BASE_IMAGE');
-  for (const name of [wanted, local]) if ((await imageId(name, env)) !== null) return name;
-  const pulled = await attempt('timeout', [String(PULL_TIMEOUT_S), 'docker', 'pull', '--quiet', wanted], {
-    env,
-  });
-  if (pulled !== null) return wanted;
-  await importLocalNode(local, env);
-  print(`no registry gives ${wanted}: made ${local} from this machine's Node ${process.versions.node}`);
+  const official = { base: wanted, tools: `quorate-tools:${wanted.replaceAll(/[^\w.-]/gu, '-')}` };
+  const name = `quorate-tools:local-${process.versions.node}-${process.arch}`;
+  const local = { base: name, tools: name };
+  for (const images of [official, local]) if (await exist(images, env)) return images;
+  if (await download(official, env)) return official;
+  await importLocalPrograms(name, env);
+  print(`could not download ${wanted} and the tools for faults: made ${name} from this machine's programs`);
   return local;
 }
 
@@ -39,22 +46,44 @@ export async function imageId(name, env) {
   );
 }
 
-/** Imports the executable and its shared libraries at their original paths. @param {string} name @param {Env} env */
-async function importLocalNode(name, env) {
-  if (process.platform !== 'linux')
-    throw new EngineMissing(
-      'No registry is reachable, and only Linux can make a base image of its own Node.',
-    );
+/** @param {BaseImages} images @param {Env} env */
+async function exist({ base, tools }, env) {
+  return (await attempt('docker', ['image', 'inspect', base, tools], { env })) !== null;
+}
+
+/** Pulls the base image and installs the tools on top of it. @param {BaseImages} images @param {Env} env */
+async function download({ base, tools }, env) {
+  const options = { env, timeoutMs: DOWNLOAD_TIMEOUT_MS };
+  const pulled = (await imageId(base, env)) ?? (await attempt('docker', ['pull', '--quiet', base], options));
+  if (pulled === null) return false;
+  const packages = TOOLS.flatMap((tool) => tool.packages).join(' ');
+  const input = `FROM ${base}\nRUN apt-get update && apt-get install -y --no-install-recommends ${packages}\n`;
+  // The engine that daemon.mjs starts has no default network.
+  const build = ['build', '--force-rm', '--network', 'host', '--tag', tools, '-'];
+  return (await attempt('docker', build, { ...options, input })) !== null;
+}
+
+/** Imports Node and the tools, with their shared libraries at their original paths. @param {string} name @param {Env} env */
+async function importLocalPrograms(name, env) {
+  const need = 'The container tests could not download their images. Make a registry reachable for Docker';
+  if (process.platform !== 'linux') throw new EngineMissing(`${need}.`);
+  const missing = missingOf(TOOLS);
+  if (missing.length > 0) throw new EngineMissing(`${need}, or install ${inWords(missing)}.`);
+  const programs = new Map(TOOLS.map(({ program }) => [program, findProgram(program) ?? program]));
+  programs.set('node', process.execPath);
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-base-'));
   try {
     const root = path.join(folder, 'root');
-    await place(process.execPath, path.join(root, 'usr/local/bin/node'));
-    for (const library of await librariesOf(process.execPath)) await place(library, path.join(root, library));
-    await mkdir(path.join(root, 'tmp'), { mode: 0o777 });
+    for (const [program, file] of programs) {
+      await place(file, path.join(root, 'usr/local/bin', program));
+      for (const library of await librariesOf(file)) await place(library, path.join(root, library));
+    }
+    await mkdir(path.join(root, 'tmp'));
     await mkdir(path.join(root, 'etc'), { recursive: true });
     await writeFile(path.join(root, 'etc/passwd'), 'root:x:0:0:root:/:/bin/false\n');
     const archive = path.join(folder, 'root.tar');
-    await run('tar', ['--create', '--file', archive, '--owner=0', '--group=0', '--directory', root, '.']);
+    const forAll = ['--owner=0', '--group=0', '--mode=a+rX'];
+    await run('tar', ['--create', '--file', archive, ...forAll, '--directory', root, '.']);
     const change = ['--change', 'ENV PATH=/usr/local/bin:/usr/bin:/bin'];
     await run('docker', ['import', ...change, archive, name], { env });
   } finally {
@@ -62,14 +91,16 @@ async function importLocalNode(name, env) {
   }
 }
 
-/** @param {string} program */
+/** `ldd` fails for a program that is linked statically. @param {string} program */
 async function librariesOf(program) {
-  const linked = linesOf(await run('ldd', [program])).map((line) => /(\/\S+) \(0x/u.exec(line)?.[1]);
-  return linked.filter((each) => each !== undefined);
+  const lines = linesOf((await attempt('ldd', [program])) ?? '');
+  return lines.map((line) => /(\/\S+) \(0x/u.exec(line)?.[1]).filter((each) => each !== undefined);
 }
 
 /** @param {string} from @param {string} to */
 async function place(from, to) {
   await mkdir(path.dirname(to), { recursive: true });
+  // Programs share libraries, and an earlier copy can be read-only.
+  await rm(to, { force: true });
   await copyFile(from, to);
 }

@@ -5,6 +5,7 @@ import { execFile } from 'node:child_process';
  * @property {Readonly<Record<string, string>>} [env] more variables
  * @property {string} [cwd]
  * @property {string} [input] for its standard input
+ * @property {number} [timeoutMs] the program is killed after this time, and counts as failed
  */
 
 export class CommandFailed extends Error {
@@ -21,8 +22,13 @@ export class CommandFailed extends Error {
  * Runs a program without a shell and returns its standard output. Rejects with its standard error if it fails.
  * @param {string} program @param {readonly string[]} args @param {CommandOptions} [options] @returns {Promise<string>}
  */
-export function run(program, args, { env = {}, cwd, input = '' } = {}) {
-  const options = { cwd, env: { ...process.env, ...env }, maxBuffer: Number.POSITIVE_INFINITY };
+export function run(program, args, { env = {}, cwd, input = '', timeoutMs } = {}) {
+  const options = {
+    cwd,
+    env: { ...process.env, ...env },
+    maxBuffer: Number.POSITIVE_INFINITY,
+    timeout: timeoutMs,
+  };
   return new Promise((resolve, reject) => {
     const child = execFile(program, args, options, (error, out, said) => {
       if (error === null) return resolve(out);

@@ -4,9 +4,10 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 import { Leftovers } from '../support/leftovers.mjs';
-import { attempt, run } from './command.mjs';
+import { waitFor } from '../support/wait-for.mjs';
+import { attempt, CommandFailed, linesOf, run } from './command.mjs';
 import { EngineMissing } from './missing.mjs';
-import { ENGINE_PROGRAMS, findProgram, inWords, mayInstall, provide } from './system-packages.mjs';
+import { ENGINE_PROGRAMS, findProgram, inWords, missingOf, provide } from './system-packages.mjs';
 
 /**
  * @typedef {object} Engine
@@ -23,34 +24,43 @@ const HOST = `unix://${RUN_DIR}/docker.sock`;
 /** dockerd prints this when it accepts requests. */
 const READY = 'API listen on';
 const LINES_KEPT = 40;
+/** A socket can accept connections although its engine hangs. */
+const ANSWER_TIMEOUT_MS = 20_000;
 
-/** @param {(line: string) => void} print @returns {Promise<Engine>} */
-export async function findOrStartEngine(print) {
-  const running = (await runningEngine()) ?? (await installedEngine(print));
-  if (running !== null) return running;
-  await endLeftover(print);
-  return await startDaemon(print);
-}
-
-/** @returns {Promise<Engine | null>} */
-async function runningEngine() {
-  if (findProgram('docker') === null) return null;
-  const version = await attempt('docker', ['version', '--format', '{{.Server.Version}}']);
-  if (version === null || version.trim() === '') return null;
-  const host = await run('docker', ['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}']);
-  return { host: process.env['DOCKER_HOST'] ?? host.trim(), stop: async () => {} };
-}
-
-/** Debian starts the service after installation, if the system has services. @param {(line: string) => void} print */
-async function installedEngine(print) {
+/**
+ * Returns the engine that is running, or null if `startEngine` can start one. Otherwise throws `EngineMissing`.
+ * @param {(line: string) => void} print @returns {Promise<Engine | null>}
+ */
+export async function findEngine(print) {
+  const first = await askEngine();
+  if ('host' in first) return first;
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) throw new EngineMissing(first.advice);
+  if (missingOf(ENGINE_PROGRAMS).length === 0) return null;
   const missing = await provide(ENGINE_PROGRAMS, print);
-  if (missing.length === 0) return await runningEngine();
-  const why = mayInstall()
-    ? 'apt-get could not install what is missing'
-    : 'installing one requires root on Debian; start Docker yourself, or run this as root on Debian';
-  throw new EngineMissing(
-    `The container tests need a Docker Engine and none answers; missing: ${inWords(missing)}; ${why}.`,
-  );
+  if (missing.length > 0) throw new EngineMissing(`No Docker Engine answers. Install ${inWords(missing)}.`);
+  // Debian starts the service after installation, if the system has services.
+  const second = await askEngine();
+  return 'host' in second ? second : null;
+}
+
+/** @returns {Promise<Engine | { readonly advice: string }>} */
+async function askEngine() {
+  if (findProgram('docker') === null)
+    return {
+      advice: 'Docker is not installed. Install and start it, and add this user to the group docker.',
+    };
+  try {
+    await run('docker', ['version', '--format', '{{.Server.Version}}'], { timeoutMs: ANSWER_TIMEOUT_MS });
+    const host = await run('docker', ['context', 'inspect', '--format', '{{.Endpoints.docker.Host}}']);
+    return { host: process.env['DOCKER_HOST'] ?? host.trim(), stop: async () => {} };
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error;
+    // The client has the same exit code for all failures.
+    const advice = /permission denied/iu.test(linesOf(error.said).at(-1) ?? '')
+      ? 'This user may not use the Docker Engine. Add the user to the group docker, and log in again.'
+      : 'No Docker Engine answers. Start one that this user may use (see `docker version`).';
+    return { advice };
+  }
 }
 
 /**
@@ -62,7 +72,7 @@ async function endLeftover(print) {
   if (pid === null) return;
   print(`ending the dockerd that a crashed run left (pid ${pid})`);
   process.kill(pid, 'SIGTERM');
-  await attempt('tail', ['--pid', String(pid), '-f', '/dev/null']);
+  await waitFor('the end of dockerd', () => (daemonPid() === null ? true : undefined));
 }
 
 /** @returns {number | null} */
@@ -75,13 +85,9 @@ function daemonPid() {
   }
 }
 
-/** @param {(line: string) => void} print @returns {Promise<Engine>} */
-async function startDaemon(print) {
-  if (process.getuid?.() !== 0) {
-    throw new EngineMissing(
-      'The container tests need a Docker Engine: none answers, and only root may start dockerd.',
-    );
-  }
+/** Needs root and the lock. @param {(line: string) => void} print @returns {Promise<Engine>} */
+export async function startEngine(print) {
+  await endLeftover(print);
   mkdirSync(RUN_DIR, { recursive: true, mode: 0o700 });
   const leftovers = new Leftovers();
   const child = spawn(findProgram('dockerd') ?? 'dockerd', daemonArgs(), {

@@ -1,10 +1,14 @@
 /** Provides the Docker Engine, the image and the tools for tests in containers while a function runs. */
-import { findOrStartEngine } from './daemon.mjs';
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { Leftovers } from '../support/leftovers.mjs';
+import { findEngine, startEngine } from './daemon.mjs';
 import { holdLock } from './lock.mjs';
-import { EngineMissing } from './missing.mjs';
-import { provideNodeImage } from './node-image.mjs';
+import { provideImages } from './node-image.mjs';
 import { removeRemains } from './remains.mjs';
-import { FAULT_TOOLS, inWords, mayInstall, provide } from './system-packages.mjs';
+import { FAULT_TOOLS, provide } from './system-packages.mjs';
 
 /** @typedef {Readonly<Record<string, string>>} Env */
 
@@ -17,17 +21,19 @@ import { FAULT_TOOLS, inWords, mayInstall, provide } from './system-packages.mjs
  */
 export async function withEngine(use, print = (line) => process.stdout.write(`engine: ${line}\n`)) {
   if (process.env['QUORATE_TEST_IMAGE'] !== undefined) return await use({});
-  await provideFaultTools(print);
+  // Before the lock, so that a user without an engine does not wait for another run.
+  const running = await findEngine(print);
   const unlock = await holdLock(print);
   try {
-    const engine = await findOrStartEngine(print);
+    await provide(FAULT_TOOLS, print);
+    const engine = running ?? (await startEngine(print));
     try {
       return await withImage(engine.host, use, print);
     } finally {
       await engine.stop();
     }
   } finally {
-    await unlock();
+    unlock();
   }
 }
 
@@ -46,24 +52,19 @@ async function withImage(host, use, print) {
   };
   const found = await removeRemains(env);
   if (found > 0) print(`removed ${found} leftovers of a run that crashed`);
-  const image = await provideNodeImage(env, print);
+  const { node, tools } = await provideImages(env, print);
+  // For files that tests share with containers. Only this user can reach them.
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-containers-'));
+  const leftovers = new Leftovers();
+  leftovers.folder(folder);
   try {
-    return await use({ ...env, QUORATE_TEST_IMAGE: image });
+    return await use({
+      ...env,
+      QUORATE_TEST_IMAGE: node,
+      QUORATE_TEST_TOOLS_IMAGE: tools,
+      QUORATE_TEST_SHARED: folder,
+    });
   } finally {
-    await removeRemains(env);
+    await Promise.all([removeRemains(env), leftovers.close()]);
   }
-}
-
-/** @param {(line: string) => void} print */
-async function provideFaultTools(print) {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0) {
-    throw new EngineMissing(
-      'The container tests make faults inside the networks of containers (nsenter, nft), which requires root on Linux: run them as root.',
-    );
-  }
-  const missing = await provide(FAULT_TOOLS, print);
-  const needed = missing.filter(({ optional }) => optional !== true);
-  const hint = mayInstall() ? 'apt-get could not install it' : 'install it and run this again';
-  if (needed.length > 0) throw new EngineMissing(`The container tests need ${inWords(needed)}; ${hint}.`);
-  if (missing.length > 0) print(`without ${inWords(missing)}: those faults cannot be made; ${hint}`);
 }

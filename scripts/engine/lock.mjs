@@ -1,31 +1,65 @@
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
+import { connect, createServer } from 'node:net';
 
 import { EngineMissing } from './missing.mjs';
 
-const LOCK = '/run/lock/quorate-engine.lock';
-/** Ends when its standard input does: on request, or when the process that started it has ended. */
-const SCRIPT = 'exec 9>"$1"; flock -n 9 || { echo waits; flock 9; } && echo held && exec cat';
+/** Just below the ports of test clusters (scripts/support/free-ports.mjs). */
+const PORT = 19_999;
+const HOST = '127.0.0.1';
+/** The holder sends this to a waiting run. It tells the holder from another program on the port. */
+const GREETING = 'quorate-engine\n';
+/** The holder only supervises the tests, so it answers long before this on a busy machine, too. */
+const GREETING_TIMEOUT_MS = 10_000;
 
 /**
- * Allows one run at a time on a machine, so everything with our label was left by an earlier run. The kernel releases
- * the lock when its holder ends, so a crashed run does not block others.
- * @param {(line: string) => void} print @returns {Promise<() => Promise<void>>} ends it
+ * Allows one run at a time on a machine, so everything with our label was left by an earlier run. The lock is a
+ * listening port: every user can take it, and the system releases it when its holder ends.
+ * @param {(line: string) => void} print @returns {Promise<() => void>} releases it
  */
 export async function holdLock(print) {
-  const child = spawn('sh', ['-c', SCRIPT, 'sh', LOCK], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const ended = new Promise((resolve) => child.once('close', resolve));
-  const held = new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', () => reject(new EngineMissing(`cannot lock ${LOCK} with flock (util-linux)`)));
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      if (line === 'held') resolve(undefined);
-      else if (line === 'waits') print('waiting for the end of another run on this machine');
-    });
+  for (;;) {
+    const release = await tryLock();
+    if (release !== null) return release;
+    await untilReleased(print);
+  }
+}
+
+/** @returns {Promise<(() => void) | null>} null if the port is taken */
+function tryLock() {
+  /** @type {import('node:net').Socket[]} */
+  const waiting = [];
+  const server = createServer((socket) => {
+    waiting.push(socket);
+    socket.on('error', () => {}).write(GREETING);
   });
-  await held;
-  return async () => {
-    child.stdin.end();
-    await ended;
+  const release = () => {
+    server.close();
+    for (const socket of waiting) socket.destroy();
   };
+  return new Promise((resolve, reject) => {
+    server.once('error', (error) => {
+      if ('code' in error && error.code === 'EADDRINUSE') resolve(null);
+      else reject(new EngineMissing(`The container tests cannot take their lock: ${error.message}.`));
+    });
+    server.listen(PORT, HOST, () => resolve(release));
+  });
+}
+
+/** @param {(line: string) => void} print @returns {Promise<void>} */
+function untilReleased(print) {
+  return new Promise((resolve, reject) => {
+    const socket = connect(PORT, HOST).setTimeout(GREETING_TIMEOUT_MS);
+    const refuse = () => {
+      reject(
+        new EngineMissing(`The container tests use port ${PORT} as a lock. End the program that has it.`),
+      );
+      socket.destroy();
+    };
+    socket.once('timeout', refuse).once('data', (data) => {
+      if (String(data) !== GREETING) return refuse();
+      socket.setTimeout(0);
+      print('waiting for the end of another run on this machine');
+    });
+    // An error means that the holder has ended, and 'close' follows.
+    socket.on('error', () => {}).once('close', () => resolve());
+  });
 }

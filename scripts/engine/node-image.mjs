@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { imageId, provideBaseImage } from './base-image.mjs';
+import { imageId, provideBaseImages } from './base-image.mjs';
 import { linesOf, run } from './command.mjs';
 
 /** @typedef {Readonly<Record<string, string>>} Env */
@@ -15,17 +15,21 @@ const REPOSITORY = 'quorate-test';
 const PARTS = ['package.json', 'dist', 'cluster'];
 const HASH_CHARS = 16;
 
-/** @param {Env} env @param {(line: string) => void} print @returns {Promise<string>} its name */
-export async function provideNodeImage(env, print) {
+/**
+ * @param {Env} env @param {(line: string) => void} print
+ * @returns {Promise<{ readonly node: string, readonly tools: string }>} the names of the images
+ */
+export async function provideImages(env, print) {
   const dockerfile = await readFile(path.join(ROOT, 'cluster/Dockerfile'), 'utf8');
-  const base = await provideBaseImage(dockerfile, env, print);
+  const { base, tools } = await provideBaseImages(dockerfile, env, print);
   const packages = await productionPackages();
-  const name = `${REPOSITORY}:${await digestOf([base, String(await imageId(base, env))], packages)}`;
-  if ((await imageId(name, env)) !== null) return name;
-  await removeOlder(env);
-  await build(name, base, packages, env);
-  print(`built ${name} on ${base}`);
-  return name;
+  const node = `${REPOSITORY}:${await digestOf([base, String(await imageId(base, env))], packages)}`;
+  if ((await imageId(node, env)) === null) {
+    await removeOlder(env);
+    await build(node, base, packages, env);
+    print(`built ${node} on ${base}`);
+  }
+  return { node, tools };
 }
 
 /** @param {string} name @param {string} base @param {readonly Package[]} packages @param {Env} env */

@@ -1,11 +1,10 @@
 import { linesOf, run } from './command.mjs';
-import { removeWorkFolders } from './work-folder.mjs';
 
 /** The label of every container, network and volume of the container tests. */
 export const LABEL = 'dev.quorate.test';
 
 /**
- * Removes everything with our label. Networks, volumes and disks are removed after the containers that use them.
+ * Removes everything with our label. Networks and volumes are removed after the containers that use them.
  * @param {Readonly<Record<string, string>>} env @returns {Promise<number>} how many things there were
  */
 export async function removeRemains(env) {
@@ -16,5 +15,5 @@ export async function removeRemains(env) {
   if (networks.length > 0) await run('docker', ['network', 'rm', ...networks], { env });
   const volumes = linesOf(await run('docker', ['volume', 'ls', ...filter], { env }));
   if (volumes.length > 0) await run('docker', ['volume', 'rm', ...volumes], { env });
-  return containers.length + networks.length + volumes.length + (await removeWorkFolders());
+  return containers.length + networks.length + volumes.length;
 }

@@ -18,8 +18,6 @@ async function main() {
     process.stderr.write('usage: node scripts/engine/run.mjs COMMAND ARG…\n');
     return 2;
   }
-  // Ctrl-C reaches the whole process group. This process waits until the command has ended, and then cleans up.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});
   try {
     return await withEngine((env) => execute(command, env));
   } catch (error) {
@@ -31,6 +29,8 @@ async function main() {
 
 /** @param {string} program @param {Readonly<Record<string, string>>} env @returns {Promise<number>} */
 function execute(program, env) {
+  // Ctrl-C reaches the whole process group. This process waits until the command has ended, and then cleans up.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});
   return new Promise((resolve, reject) => {
     const PATH = `${BIN}${path.delimiter}${process.env['PATH'] ?? ''}`;
     const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, PATH, ...env } });

@@ -22,10 +22,8 @@ export const COMPILER = {
 
 /** @type {readonly Requirement[]} */
 export const FAULT_TOOLS = [
-  { program: 'nsenter', packages: ['util-linux'], purpose: 'to enter the network of a container' },
   { program: 'nft', packages: ['nftables'], purpose: 'to drop packets between containers' },
   { program: 'ss', packages: ['iproute2'], purpose: 'to reset connections between containers' },
-  { program: 'libfaketime', packages: ['libfaketime'], purpose: 'to move wall clocks', optional: true },
   COMPILER,
 ];
 

@@ -4,7 +4,6 @@
  */
 import { expect, test } from 'vitest';
 
-import { run } from '../../scripts/engine/command.mjs';
 import type { FaultNode, Proof } from '../support/faults/vocabulary.ts';
 import { link } from '../support/faults/vocabulary.ts';
 import { report } from '../support/report.ts';
@@ -107,20 +106,8 @@ async function quietCluster(nodes: number): Promise<ContainerCluster> {
   const rules =
     'add table inet quiet\nadd chain inet quiet out { type filter hook output priority 0; }\n' +
     'add rule inet quiet out icmp type destination-unreachable drop\n';
-  for (const node of cluster.nodes) await inside(cluster, node, 'nft', ['--file', '-'], rules);
+  for (const node of cluster.nodes) await cluster.host(node).pod.run('nft', ['--file', '-'], rules);
   return cluster;
-}
-
-async function inside(
-  cluster: ContainerCluster,
-  node: FaultNode,
-  program: string,
-  args: readonly string[],
-  input = '',
-): Promise<void> {
-  await run('nsenter', ['--target', String(cluster.host(node).pod.pid), '--net', program, ...args], {
-    input,
-  });
 }
 
 /** For each node, the ids of the nodes whose packets were let through. */
@@ -172,7 +159,7 @@ async function send(
       socket.close();
     })();
   `;
-  await inside(cluster, from, process.execPath, ['--eval', program]);
+  await cluster.host(from).pod.run('node', ['--eval', program]);
 }
 
 function difference(

@@ -16,7 +16,7 @@ import type { ContainerCluster } from './support/cluster.ts';
 const EXIT_UNHEALTHY = 7;
 
 test('a node with a full disk ends and restarts when there is space, and a wiped node has no data left', async () => {
-  await using cluster = await startCluster({ nodes: 3 });
+  await using cluster = await startCluster({ nodes: 3, ownDisks: true });
   const { victim, others } = await cast(cluster);
   const db = await cluster.connect({ only: others, discover: false });
   await db.put('before', 'one');

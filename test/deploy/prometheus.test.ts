@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 

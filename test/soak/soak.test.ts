@@ -34,7 +34,7 @@ const CLUSTERS = {
   },
   containers: {
     capabilities: containerCapabilities(able),
-    start: (plan) => ContainerCluster.start(plan),
+    start: (plan) => ContainerCluster.start({ ...plan, ownDisks: true }),
   },
 } as const satisfies Record<
   Lane['cluster'],

@@ -1,14 +1,14 @@
 /** Creates and removes the hosts of a cluster. */
-import { mkdir } from 'node:fs/promises';
+import { chmod, mkdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 
-import { removeWorkFolder, WORK_FOLDER } from '../../../scripts/engine/work-folder.mjs';
 import { freePorts } from '../../../scripts/support/free-ports.mjs';
 import { buildMachineFaults } from '../../../scripts/support/machine-faults.mjs';
 import { able, unable } from '../../support/faults/vocabulary.ts';
 import type { Capabilities } from '../../support/faults/vocabulary.ts';
 import { containerCapabilities } from './capabilities.ts';
-import { makeNetwork, removeAll } from './engine.ts';
+import { makeVolume } from './disk.ts';
+import { makeNetwork, removeAll, sharedFolder } from './engine.ts';
 import { ContainerHost } from './host.ts';
 import { PEER_PORT } from './node-command.ts';
 import { startPod } from './pod.ts';
@@ -24,6 +24,11 @@ export interface BuiltHosts {
   readonly newMachine: (id: string) => Promise<ContainerHost>;
 }
 
+export interface HostOptions {
+  /** Gives each host a small disk in memory, which `fillDisk` needs. @default false */
+  readonly ownDisks?: boolean;
+}
+
 interface Seat {
   readonly id: string;
   readonly podName: string;
@@ -31,12 +36,18 @@ interface Seat {
 }
 
 /** `name` must be unique on this engine. If this fails, `tearDown` removes everything that was created. */
-export async function buildHosts(name: string, count: number, args: readonly string[]): Promise<BuiltHosts> {
+export async function buildHosts(
+  name: string,
+  count: number,
+  args: readonly string[],
+  { ownDisks = false }: HostOptions = {},
+): Promise<BuiltHosts> {
   const folder = folderOf(name);
-  const machines = path.join(folder, 'machines');
-  await mkdir(machines, { recursive: true });
+  await mkdir(folder);
+  // The user of the nodes must reach the files, whatever the umask is.
+  await chmod(folder, 0o755);
   await makeNetwork(name);
-  const faults = buildMachineFaults(machines);
+  const faults = buildMachineFaults(folder);
   const library = 'library' in faults ? faults.library : null;
   // Uses fixed ports, because Docker would choose other ones after each start.
   const seats = (await freePorts(count)).map((port, place) => {
@@ -44,6 +55,7 @@ export async function buildHosts(name: string, count: number, args: readonly str
     return { id, podName: `${name}-${id}`, port };
   });
   const build = async ({ id, podName, port }: Seat, all: readonly Seat[]): Promise<ContainerHost> => {
+    await makeVolume(podName, name, { small: ownDisks });
     const pod = await startPod(podName, name, port);
     const peers = all.map((each) => `${each.id}=${each.podName}:${PEER_PORT}`).join(',');
     const client = `127.0.0.1:${port}`;
@@ -69,14 +81,15 @@ export async function buildHosts(name: string, count: number, args: readonly str
     );
   };
   const machine = 'library' in faults ? able : unable(faults.why);
-  return { name, hosts, capabilities: containerCapabilities(machine), newMachine };
+  const fillDisk = ownDisks ? able : unable('the cluster was started without `ownDisks`');
+  return { name, hosts, capabilities: containerCapabilities(machine, fillDisk), newMachine };
 }
 
 export async function tearDown(name: string): Promise<void> {
   await removeAll(name);
-  await removeWorkFolder(folderOf(name));
+  await rm(folderOf(name), { recursive: true, force: true });
 }
 
 function folderOf(name: string): string {
-  return path.join(WORK_FOLDER, name);
+  return path.join(sharedFolder(), name);
 }

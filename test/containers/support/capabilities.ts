@@ -1,8 +1,8 @@
 import { able, unable } from '../../support/faults/vocabulary.ts';
 import type { Capabilities, Capability } from '../../support/faults/vocabulary.ts';
 
-/** `machine` tells whether faults of the machine can be simulated, or why not. */
-export function containerCapabilities(machine: Capability): Capabilities {
+/** `machine` tells whether faults of the machine can be simulated, and `fillDisk` whether disks can become full. */
+export function containerCapabilities(machine: Capability, fillDisk: Capability = able): Capabilities {
   return {
     isolate: able,
     partition: able,
@@ -31,6 +31,6 @@ export function containerCapabilities(machine: Capability): Capabilities {
     lieAboutSync: machine,
     stallSync: machine,
     powerCut: machine,
-    fillDisk: able,
+    fillDisk,
   };
 }

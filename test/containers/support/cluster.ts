@@ -17,12 +17,12 @@ import type {
   Proof,
 } from '../../support/faults/vocabulary.ts';
 import { buildHosts, tearDown } from './build.ts';
-import type { BuiltHosts } from './build.ts';
+import type { BuiltHosts, HostOptions } from './build.ts';
 import type { ContainerHost } from './host.ts';
 import { PacketNetwork } from './packet-network.ts';
 import { statusOf } from './status.ts';
 
-export interface ContainerClusterOptions {
+export interface ContainerClusterOptions extends HostOptions {
   /** @default 3 */
   readonly nodes?: number;
   /** Additional arguments for each `quorate start`. */
@@ -65,10 +65,14 @@ export class ContainerCluster implements FaultableCluster {
   }
 
   /** Creates the network, hosts and disks. Does not start the nodes. */
-  static async plan({ nodes = 3, args = [] }: ContainerClusterOptions = {}): Promise<ContainerCluster> {
+  static async plan({
+    nodes = 3,
+    args = [],
+    ...options
+  }: ContainerClusterOptions = {}): Promise<ContainerCluster> {
     const name = `quorate-${randomBytes(4).toString('hex')}`;
     try {
-      const cluster = new ContainerCluster(await buildHosts(name, nodes, args));
+      const cluster = new ContainerCluster(await buildHosts(name, nodes, args, options));
       await cluster.#network.open();
       return cluster;
     } catch (error) {
@@ -246,7 +250,7 @@ export class ContainerCluster implements FaultableCluster {
   }
 
   async dataDirectory(node: FaultNode): Promise<string> {
-    return this.host(node).node.dataDirectory;
+    return await this.host(node).dataDirectory();
   }
 
   async said(node: FaultNode): Promise<readonly string[]> {

@@ -1,69 +1,76 @@
-/** A small file system for one node, in a file on this machine. It really syncs, and it can become full. */
-import { chown, mkdir, open, readdir, rm, statfs } from 'node:fs/promises';
+/** The disk of one host: a volume of the engine. Its files are changed from inside the host (in-pod/disk.mjs). */
+import { mkdtemp } from 'node:fs/promises';
 import path from 'node:path';
 
 import { run } from '../../../scripts/engine/command.mjs';
+import { engine, LABEL } from './engine.ts';
+import { DATA_DIRECTORY, NODE_UID } from './node-command.ts';
+import { SUPPORT } from './pod.ts';
+import type { Pod } from './pod.ts';
 
-const CAPACITY_BYTES = 512 * 1024 * 1024;
-const FILLER = 'filler';
-const CHUNK = Buffer.alloc(4_096);
+/** Its files last as long as a container has it mounted, which the host does. */
+const SMALL = { type: 'tmpfs', device: 'tmpfs', o: 'size=512m' };
+
+/** An ordinary volume really syncs. A small one is in memory, and can become full. */
+export async function makeVolume(
+  name: string,
+  cluster: string,
+  { small }: { readonly small: boolean },
+): Promise<void> {
+  const { dockerode: docker } = (await engine()).container;
+  await docker.createVolume({ Name: name, Labels: { [LABEL]: cluster }, DriverOpts: small ? SMALL : {} });
+}
 
 export class Disk {
-  /** The mount point, which only contains `data` and the file that fills the disk. */
-  readonly #mountPoint: string;
+  readonly #pod: Pod;
+  readonly #folder: string;
+  #filled = false;
 
-  private constructor(mountPoint: string) {
-    this.#mountPoint = mountPoint;
+  private constructor(pod: Pod, folder: string) {
+    this.#pod = pod;
+    this.#folder = folder;
   }
 
-  /** Creates the disk in the empty `folder`. `uid` owns the data directory. */
-  static async make(folder: string, uid: number): Promise<Disk> {
-    const image = path.join(folder, 'disk.img');
-    const mountPoint = path.join(folder, 'disk');
-    await mkdir(mountPoint, { recursive: true });
-    const file = await open(image, 'w');
-    await file.truncate(CAPACITY_BYTES);
-    await file.close();
-    // Reserves no blocks for root, so that the disk is full for all users at the same time.
-    await run('mkfs.ext4', ['-q', '-F', '-m', '0', image]);
-    await run('mount', ['-o', 'loop', image, mountPoint]);
-    const disk = new Disk(mountPoint);
-    await mkdir(disk.data, { mode: 0o700 });
-    await chown(disk.data, uid, uid);
+  /** Creates the data directory on the host's empty volume. Copies are put into `folder`. */
+  static async make(pod: Pod, folder: string): Promise<Disk> {
+    const disk = new Disk(pod, folder);
+    await disk.#change('prepare', [NODE_UID]);
     return disk;
   }
 
-  get data(): string {
-    return path.join(this.#mountPoint, 'data');
+  /** Copies the data directory to this machine, and returns the path. The files belong to this user. */
+  async copy(): Promise<string> {
+    const copy = await mkdtemp(path.join(this.#folder, 'data-'));
+    await run('docker', ['cp', `${this.#pod.containerId}:${DATA_DIRECTORY}/.`, copy]);
+    return copy;
   }
 
   async wipe(): Promise<void> {
-    for (const name of await readdir(this.data)) await rm(path.join(this.data, name), { recursive: true });
+    await this.#change('wipe');
   }
 
-  /** Fills the disk completely, or except for this number of bytes. */
+  /** Truncates every file to its length in `synced`. */
+  async forgetUnsynced(synced: ReadonlyMap<string, number>): Promise<void> {
+    await this.#change('forget-unsynced', [], JSON.stringify([...synced]));
+  }
+
+  /** Fills the disk completely, or except for this number of bytes. The volume must be a small one. */
   async fill(leavingBytes: number): Promise<void> {
-    const { bavail, bsize } = await statfs(this.#mountPoint);
-    const filler = path.join(this.#mountPoint, FILLER);
-    // The file's metadata also needs some blocks, so the last blocks are filled one by one.
-    const most = Math.floor(bavail * bsize * 0.98) - leavingBytes;
-    if (most > 0) await run('fallocate', ['--length', String(most), filler]);
-    if (leavingBytes > 0) return;
-    const file = await open(filler, 'a');
-    try {
-      for (;;) await file.write(CHUNK);
-    } catch (error) {
-      if (!isNoSpace(error)) throw error;
-    } finally {
-      await file.close();
-    }
+    this.#filled = true;
+    await this.#change('fill', [leavingBytes]);
   }
 
   async free(): Promise<void> {
-    await rm(path.join(this.#mountPoint, FILLER), { force: true });
+    if (!this.#filled) return;
+    this.#filled = false;
+    await this.#change('free');
   }
-}
 
-function isNoSpace(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOSPC';
+  async #change(action: string, numbers: readonly number[] = [], input = ''): Promise<void> {
+    await this.#pod.run(
+      'node',
+      [`${SUPPORT}/in-pod/disk.mjs`, action, DATA_DIRECTORY, ...numbers.map(String)],
+      input,
+    );
+  }
 }

@@ -14,13 +14,24 @@ export type EngineContainer = ReturnType<ContainerRuntimeClient['container']['ge
 export const HARDLY_EVER_CHECKED: HealthCheck = { test: ['CMD', 'node', '--version'], interval: 86_400_000 };
 
 export function nodeImage(): string {
-  const image = process.env['QUORATE_TEST_IMAGE'];
-  if (image === undefined) {
-    throw new Error(
-      'no image of a node: run container tests by npm run test:containers (scripts/engine/run.mjs)',
-    );
-  }
-  return image;
+  return provided('QUORATE_TEST_IMAGE');
+}
+
+/** Returns the image with Node, nft and ss. */
+export function toolsImage(): string {
+  return provided('QUORATE_TEST_TOOLS_IMAGE');
+}
+
+/** Returns the folder for files that tests share with containers. It is removed after the run. */
+export function sharedFolder(): string {
+  return provided('QUORATE_TEST_SHARED');
+}
+
+function provided(variable: string): string {
+  const value = process.env[variable];
+  if (value === undefined)
+    throw new Error(`${variable} is not set: run container tests by npm run test:containers`);
+  return value;
 }
 
 export async function engine(): Promise<ContainerRuntimeClient> {
@@ -42,7 +53,7 @@ export async function makeNetwork(name: string): Promise<void> {
   });
 }
 
-/** Removes the containers first, and then their network. */
+/** Removes the containers first, and then their network and volumes. */
 export async function removeAll(name: string): Promise<void> {
   const { dockerode: docker } = (await engine()).container;
   const filters = { label: [`${LABEL}=${name}`] };
@@ -50,4 +61,6 @@ export async function removeAll(name: string): Promise<void> {
   await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
   const networks = await docker.listNetworks({ filters });
   await Promise.all(networks.map(({ Id }) => docker.getNetwork(Id).remove()));
+  const { Volumes: volumes } = await docker.listVolumes({ filters });
+  await Promise.all(volumes.map(({ Name }) => docker.getVolume(Name).remove()));
 }

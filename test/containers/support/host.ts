@@ -1,12 +1,12 @@
 /** One machine of a cluster: a host with an address, a disk, a clock and a node. */
-import { chmod, copyFile, mkdir, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { Machine } from '../../support/faults/machine.ts';
 import type { SyncOrder } from '../../support/faults/machine.ts';
 import { Disk } from './disk.ts';
-import { NODE_UID, nodeCommand } from './node-command.ts';
+import { nodeCommand } from './node-command.ts';
 import { NodeContainer } from './node-container.ts';
 import type { Pod } from './pod.ts';
 
@@ -22,7 +22,7 @@ export interface HostPlan {
   readonly client: string;
   readonly peers: string;
   readonly args: readonly string[];
-  /** The cluster's folder for disks. */
+  /** The cluster's folder on this machine, which its nodes can use under the same path. */
   readonly folder: string;
   /** The path of the compiled machine-faults.c, or null if it could not be compiled. */
   readonly library: string | null;
@@ -57,14 +57,13 @@ export class ContainerHost {
   }
 
   static async make(plan: HostPlan): Promise<ContainerHost> {
-    const folder = path.join(plan.folder, plan.podName);
-    await mkdir(folder);
-    const disk = await Disk.make(folder, NODE_UID);
-    const shared = path.join(plan.folder, 'machines');
+    const shared = plan.folder;
+    const disk = await Disk.make(plan.pod, shared);
     const machine = plan.library === null ? null : await machineFor(plan.id, plan.library, shared);
     const busyFile = path.join(shared, `${plan.id}.busy`);
     const script = path.join(shared, `${plan.id}.mjs`);
     await copyFile(BUSY_LOOP, script);
+    for (const file of [script, busyFile]) await share(file);
     const node = new NodeContainer({
       id: plan.id,
       network: plan.cluster,
@@ -72,10 +71,15 @@ export class ContainerHost {
       podContainerId: plan.pod.containerId,
       command: nodeCommand({ ...plan, advertise: plan.client }),
       env: { ...machine?.env, NODE_OPTIONS: `--import=${script}`, QUORATE_TEST_BUSY: busyFile },
-      dataDirectory: disk.data,
+      volume: plan.podName,
       sharedFolder: shared,
     });
     return new ContainerHost(plan, { node, disk, machine, busyFile });
+  }
+
+  /** Returns a copy of the data directory on this machine. The node must be down. */
+  async dataDirectory(): Promise<string> {
+    return await this.#disk.copy();
   }
 
   clockJump(ms: number): void {
@@ -119,7 +123,7 @@ export class ContainerHost {
   async powerCut(): Promise<void> {
     const machine = this.#breakable();
     if (this.node.alive) await this.node.kill9();
-    await machine.forgetUnsynced(this.#disk.data);
+    await this.#disk.forgetUnsynced(await machine.syncedSizes());
     this.node.wasHarmed();
   }
 
@@ -146,14 +150,15 @@ export class ContainerHost {
   }
 }
 
-/** Prepares the files through which the node's user reads faults and counts them. Their folder belongs to root. */
+/** Prepares the files through which the node's user reads faults and counts them. */
 async function machineFor(id: string, library: string, folder: string): Promise<Machine> {
   const machine = new Machine(library, folder, id);
-  for (const name of ['QUORATE_TEST_MACHINE', 'QUORATE_TEST_LEDGER']) {
-    const file = machine.env[name];
-    if (file === undefined) continue;
-    await writeFile(file, '', { flag: 'a' });
-    await chmod(file, 0o666);
-  }
+  for (const file of Object.values(machine.env)) await share(file);
   return machine;
+}
+
+/** Creates the file if it is missing, and lets the node's user read and write it. The file stays this user's. */
+async function share(file: string): Promise<void> {
+  await writeFile(file, '', { flag: 'a' });
+  await chmod(file, 0o666);
 }

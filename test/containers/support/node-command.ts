@@ -4,7 +4,9 @@ export const CLIENT_PORT = 7400;
 export const PEER_PORT = 7401;
 /** The user of cluster/Dockerfile. */
 export const NODE_UID = 10_001;
-export const DATA_DIRECTORY = '/data';
+/** The mount point of a host's volume. */
+export const DISK = '/data';
+export const DATA_DIRECTORY = `${DISK}/node`;
 
 export interface NodePlan {
   readonly id: string;

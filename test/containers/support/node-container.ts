@@ -9,7 +9,7 @@ import { waitFor } from '../../../scripts/support/wait-for.mjs';
 import { engine, HARDLY_EVER_CHECKED, LABEL, nodeImage } from './engine.ts';
 import type { EngineContainer } from './engine.ts';
 import type { NodeProof } from '../../support/faults/vocabulary.ts';
-import { DATA_DIRECTORY } from './node-command.ts';
+import { DISK } from './node-command.ts';
 import { Started } from './started.ts';
 
 export interface NodeContainerPlan {
@@ -21,8 +21,8 @@ export interface NodeContainerPlan {
   readonly podContainerId: string;
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** The path on this machine. */
-  readonly dataDirectory: string;
+  /** The name of the host's volume. */
+  readonly volume: string;
   /** A folder with the same path inside the container. `env` refers to it. */
   readonly sharedFolder: string;
 }
@@ -52,10 +52,6 @@ export class NodeContainer {
 
   get id(): string {
     return this.#plan.id;
-  }
-
-  get dataDirectory(): string {
-    return this.#plan.dataDirectory;
   }
 
   get log(): readonly string[] {
@@ -143,14 +139,14 @@ export class NodeContainer {
   }
 
   #container(name: string): GenericContainer {
-    const { podContainerId, network, command, env, dataDirectory, sharedFolder } = this.#plan;
+    const { podContainerId, network, command, env, volume, sharedFolder } = this.#plan;
     return new GenericContainer(nodeImage())
       .withName(name)
       .withNetworkMode(`container:${podContainerId}`)
       .withLabels({ [LABEL]: network })
       .withEnvironment({ ...env })
       .withBindMounts([
-        { source: dataDirectory, target: DATA_DIRECTORY, mode: 'rw' },
+        { source: volume, target: DISK, mode: 'rw' },
         { source: sharedFolder, target: sharedFolder, mode: 'rw' },
       ])
       .withCommand([...command])

@@ -12,8 +12,8 @@
  * kernels reset them if they are added again. All rules are replaced in one transaction, so no packet passes in
  * between.
  */
-import { run } from '../../../scripts/engine/command.mjs';
 import { CLIENT_PORT } from './node-command.ts';
+import type { Pod } from './pod.ts';
 
 export type Condition =
   | { readonly kind: 'pass' }
@@ -48,26 +48,25 @@ export const REPLIES = 'replies';
 export const BURST_BYTES = 16_384;
 
 export class PacketFilter {
-  readonly #pid: number;
+  readonly #pod: Pod;
 
-  /** `pid` is the id of a process in the network namespace of the host. */
-  constructor(pid: number) {
-    this.#pid = pid;
+  constructor(pod: Pod) {
+    this.#pod = pod;
   }
 
   /** Call this once, before the first fault. */
   async open(peers: readonly string[]): Promise<void> {
-    await this.#inside('nft', ['-f', '-'], tableOf(peers));
+    await this.#pod.run('nft', ['-f', '-'], tableOf(peers));
   }
 
   /** Replaces all rules at once. */
   async hear(from: readonly HeardFrom[], repliesLost: boolean): Promise<void> {
-    await this.#inside('nft', ['-f', '-'], rulesOf(from, repliesLost));
+    await this.#pod.run('nft', ['-f', '-'], rulesOf(from, repliesLost));
   }
 
   /** Returns the counters by the name of the peer. */
   async counted(): Promise<ReadonlyMap<string, Counted>> {
-    const text = await this.#inside('nft', ['--json', 'list', 'counters', 'table', ...TABLE.split(' ')]);
+    const text = await this.#pod.run('nft', ['--json', 'list', 'counters', 'table', ...TABLE.split(' ')]);
     const bytes = new Map(countersIn(text).map(({ name, bytes: counted }) => [name, counted]));
     const names = [...bytes.keys()].filter((name) => name.startsWith('passed_'));
     return new Map(
@@ -81,12 +80,8 @@ export class PacketFilter {
 
   /** Closes the host's ends of its connections with a peer. Returns their number. */
   async reset(address: string): Promise<number> {
-    const said = await this.#inside('ss', ['--kill', '--no-header', '--tcp', 'dst', address]);
+    const said = await this.#pod.run('ss', ['--kill', '--no-header', '--tcp', 'dst', address]);
     return said.split('\n').filter((line) => line.trim() !== '').length;
-  }
-
-  async #inside(program: string, args: readonly string[], input = ''): Promise<string> {
-    return await run('nsenter', ['--target', String(this.#pid), '--net', program, ...args], { input });
   }
 }
 

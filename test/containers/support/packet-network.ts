@@ -173,8 +173,9 @@ export class PacketNetwork {
   }
 }
 
-function hostOf(id: string, { address, mac, pid }: Pod): Host {
-  const filter = new PacketFilter(pid);
+function hostOf(id: string, pod: Pod): Host {
+  const { address, mac } = pod;
+  const filter = new PacketFilter(pod);
   return {
     id,
     address,

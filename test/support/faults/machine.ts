@@ -3,8 +3,10 @@
  * settings written here.
  */
 import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
-import { readdir, readFile, stat, truncate } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+
+import { forgetUnsynced } from './unsynced.mjs';
 
 const PAGE_BYTES = 32;
 const SYNC_OFFSET = 8;
@@ -80,25 +82,13 @@ export class Machine {
     this.#write();
   }
 
-  /**
-   * Truncates every file in the folder to its length at the last sync, while the process is down. Returns the number of
-   * removed bytes.
-   */
+  /** Removes what was not synced from the files in the folder, while the process is down. */
   async forgetUnsynced(folder: string): Promise<number> {
-    const synced = await this.#syncedSizes();
-    let forgotten = 0;
-    for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-      if (!entry.isFile()) continue;
-      const file = path.join(entry.parentPath, entry.name);
-      const { dev, ino, size } = await stat(file);
-      const kept = Math.min(size, synced.get(`${dev}:${ino}`) ?? 0);
-      if (kept < size) await truncate(file, kept);
-      forgotten += size - kept;
-    }
-    return forgotten;
+    return await forgetUnsynced(folder, await this.syncedSizes());
   }
 
-  async #syncedSizes(): Promise<ReadonlyMap<string, number>> {
+  /** Returns the length of each file at its last sync, by `device:inode`. */
+  async syncedSizes(): Promise<ReadonlyMap<string, number>> {
     const ledger = await readFile(this.#ledger);
     const sizes = new Map<string, number>();
     for (let at = 0; at + LEDGER_LINE_BYTES <= ledger.length; at += LEDGER_LINE_BYTES) {

@@ -93,7 +93,7 @@ export interface FaultableCluster extends AsyncDisposable {
 
   /** Counters since the start that are never reset. The difference of two proofs shows that a fault has happened. */
   proof(): Promise<Proof>;
-  /** The path to the node's data on this machine, for the audit after the node was stopped. */
+  /** The path to the node's data or a copy of it on this machine, for the audit after the node was stopped. */
   dataDirectory(node: FaultNode): Promise<string>;
   /** The node's log, with the newest line last. */
   said(node: FaultNode): Promise<readonly string[]>;

@@ -8,7 +8,8 @@ import type { LeaderTrace } from './leader-trace.ts';
 import type { Recorder } from './recorder.ts';
 import { faultsIn, type Report } from './scenario.ts';
 
-const FOLDER = path.join(tmpdir(), 'quorate-failed-scenarios');
+/** One for each user, who cannot write to the folder of another. */
+const FOLDER = path.join(tmpdir(), `quorate-failed-scenarios-${process.getuid?.() ?? 0}`);
 
 /** Returns the folder and prints it beside the failure. */
 export async function keepEvidence(

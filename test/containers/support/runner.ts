@@ -1,0 +1,32 @@
+/**
+ * Runs programs in a container through one process that stays there (in-pod/runner.mjs). The engine's own `exec` for
+ * each program would delay every fault, and scenarios measure from the moment at which they ask for it.
+ */
+import { createInterface } from 'node:readline';
+import { PassThrough } from 'node:stream';
+
+import type { EngineContainer } from './engine.ts';
+
+/** Returns the program's standard output. Rejects with its standard error if it fails. */
+export type Run = (program: string, args: readonly string[], input?: string) => Promise<string>;
+
+/** The process ends with the container. `script` is a path in the container. */
+export async function startRunner(container: EngineContainer, script: string): Promise<Run> {
+  const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: true };
+  const exec = await container.exec({ Cmd: ['node', script], ...streams });
+  const stream = await exec.start({ hijack: true, stdin: true });
+  const output = new PassThrough();
+  container.modem.demuxStream(stream, output, process.stderr);
+  // 'close' follows an error, and fails the open requests.
+  stream.on('error', () => {}).once('close', () => output.end());
+  const answers = createInterface({ input: output })[Symbol.asyncIterator]();
+  return async (program, args, input = '') => {
+    stream.write(`${JSON.stringify({ program, args, input })}\n`);
+    // The answers come in the order of the requests.
+    const answer = await answers.next();
+    if (answer.done === true) throw new Error(`cannot run ${program}: the container has ended`);
+    const { ok, text } = JSON.parse(answer.value);
+    if (ok !== true) throw new Error(`${program} ${args.join(' ')} failed in its container:\n${text}`);
+    return String(text);
+  };
+}
