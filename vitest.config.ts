@@ -87,6 +87,8 @@ function projectsOf(tier: Tier) {
   const test = {
     name: tier.name,
     tags: TAGS,
+    // As in tsconfig.json. The clients of scripts/harness then throw the same error classes that tests import.
+    alias: { quorate: path.join(import.meta.dirname, 'src/client/index.ts') },
     include: [`test/${tier.name}/**/*.test.ts`],
     testTimeout: tier.timeoutMs,
     hookTimeout: tier.timeoutMs,

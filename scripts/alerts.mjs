@@ -13,14 +13,15 @@ import { fileURLToPath } from 'node:url';
 
 import { connect, QuorateError } from 'quorate';
 
+import { Cluster } from './harness/cluster.mjs';
 import { run } from './engine/command.mjs';
 import { findProgram } from './engine/system-packages.mjs';
 import { freeAddresses } from './support/free-ports.mjs';
 import { Leftovers } from './support/leftovers.mjs';
-import { LocalCluster, startArgs } from './support/local-cluster.mjs';
-import { LocalNode } from './support/local-node.mjs';
 import { buildMachineFaults } from './support/machine-faults.mjs';
 import { waitFor } from './support/wait-for.mjs';
+
+/** @typedef {import('./harness/local-node.mjs').LocalNode} LocalNode */
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const RULES = await readFile(path.join(ROOT, 'cluster/prometheus/quorate.rules.yml'), 'utf8');
@@ -41,8 +42,8 @@ await writeFile(page, Buffer.alloc(4_096));
 const faults = buildMachineFaults(machine);
 if ('why' in faults) throw new Error(faults.why);
 const variables = { LD_PRELOAD: faults.library, QUORATE_TEST_MACHINE: page, NODE_OPTIONS: SMALL_HEAP };
-const cluster = await LocalCluster.start({ name: 'alerts', tls: true, args: ['--drills'], env: variables });
-const tls = String(cluster.clientKeys);
+const cluster = await Cluster.start({ name: 'alerts', tls: true, args: ['--drills'], env: variables });
+const tls = String(cluster.backend.clientKeys);
 const [address = ''] = await freeAddresses(1);
 try {
   const caused = new Set(troubles().flatMap(({ alerts }) => alerts));
@@ -71,17 +72,17 @@ function troubles() {
   const [one, two, three] = cluster.nodes;
   if (one === undefined || two === undefined || three === undefined)
     throw new Error('the cluster does not have three nodes');
-  const copy = path.join(cluster.folder, 'older-copy');
+  const copy = path.join(cluster.backend.folder, 'older-copy');
   /** @param {number} shareOfFree */
   const reserve = async (shareOfFree) => {
-    const { bavail, bsize } = await statfs(cluster.folder);
+    const { bavail, bsize } = await statfs(cluster.backend.folder);
     return ['--disk-reserve-bytes', String(Math.round(bavail * bsize * shareOfFree))];
   };
   return [
     {
       alerts: ['QuorateBackupOverdue'],
       cause: nothing,
-      end: () => quorate('snapshot', 'save', path.join(cluster.folder, 'backup')),
+      end: () => quorate('snapshot', 'save', path.join(cluster.backend.folder, 'backup')),
     },
     { alerts: ['QuorateDrillOverdue'], cause: nothing, end: () => quorate('drill', 'leader-pause') },
     {
@@ -211,17 +212,11 @@ function copiedNode(original) {
   return {
     alerts: ['QuorateStatesDiffer'],
     cause: async () => {
-      const [client = '', peer = ''] = await freeAddresses(2);
-      const plan = { id: original.id, client, peer, dataDir: path.join(cluster.folder, 'copied-machine') };
+      const data = path.join(cluster.backend.folder, 'copied-machine');
       await original.stop();
-      await cp(original.dataDir, plan.dataDir, { recursive: true });
+      await cp(original.dataDir, data, { recursive: true });
       await original.start();
-      const args = startArgs(plan, cluster.name, cluster.peers.replace(original.peer, peer));
-      copy = new LocalNode(
-        { ...plan, args: [...args, '--tls', path.join(tls, '..', original.id)] },
-        leftovers,
-      );
-      copy.launch();
+      copy = await cluster.backend.launchBeside(original, { data });
     },
     end: async () => await copy?.kill9(),
   };
@@ -244,7 +239,7 @@ async function fillMemory() {
 
 /** Copies the built package, gives it another version number, and returns its command line. */
 async function otherVersion() {
-  const folder = path.join(cluster.folder, 'other-version');
+  const folder = path.join(cluster.backend.folder, 'other-version');
   await cp(path.join(ROOT, 'dist'), path.join(folder, 'dist'), { recursive: true });
   await symlink(path.join(ROOT, 'node_modules'), path.join(folder, 'node_modules'));
   await writeFile(path.join(folder, 'package.json'), JSON.stringify({ type: 'module', version: '99.0.0' }));
@@ -275,7 +270,7 @@ async function setMachine(place, value) {
 /** @param {number} days */
 async function renewCertificates(days) {
   const folder = path.dirname(tls);
-  const args = ['certs', '--output', folder, '--peers', cluster.peers, '--days', String(days)];
+  const args = ['certs', '--output', folder, '--peers', cluster.backend.peers, '--days', String(days)];
   await run(process.execPath, [QUORATE, ...args]);
 }
 
@@ -286,7 +281,7 @@ async function quorate(...args) {
 }
 
 async function startPrometheus() {
-  const folder = path.join(cluster.folder, 'prometheus');
+  const folder = path.join(cluster.backend.folder, 'prometheus');
   await mkdir(folder);
   const rules = RULES.replaceAll(/^ +for: .*\n/gmu, '').replaceAll(/\[(?:1h|\d+m)\]/gu, '[20s]');
   await writeFile(path.join(folder, 'rules.yml'), rules);

@@ -18,12 +18,12 @@ import { parseArgs } from 'node:util';
 
 import { connect } from 'quorate';
 
+import { Cluster, endpointsOf } from './harness/cluster.mjs';
 import { figure, percentile, table } from './support/figures.mjs';
-import { endpointsOf, LocalCluster } from './support/local-cluster.mjs';
 import { SteadyWriter } from './support/steady-writer.mjs';
 import { waitFor } from './support/wait-for.mjs';
 
-/** @typedef {import('./support/local-node.mjs').LocalNode} LocalNode */
+/** @typedef {import('./harness/local-node.mjs').LocalNode} LocalNode */
 /** @typedef {Awaited<ReturnType<typeof connect>>} Database */
 
 const MIB = 1024 * 1024;
@@ -42,7 +42,7 @@ if (only !== undefined && only !== 'waits' && only !== 'deaths') throw new Error
 const keys = (mib * MIB) / VALUE_BYTES;
 
 const args = ['--snapshot-log-bytes', String((mib * MIB) / 8), '--history-kept-revisions', '1000'];
-const cluster = await LocalCluster.start({ name: 'catch-up', args });
+const cluster = await Cluster.start({ name: 'catch-up', args });
 try {
   const db = await connect(cluster.endpoints, { timeoutMs: 60_000 });
   try {

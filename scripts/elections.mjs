@@ -4,9 +4,9 @@
  * Fails if two candidates had the same token, if one wrote after its successor, or if the next leader needed more than
  * the lease's TTL plus two election timeouts.
  */
+import { Cluster } from './harness/cluster.mjs';
 import { figure, percentile, table } from './support/figures.mjs';
 import { ElectionTrial } from './support/election-trial.mjs';
-import { LocalCluster } from './support/local-cluster.mjs';
 
 const TTL_MS = 2_000;
 const ELECTION_TIMEOUT_MS = 600;
@@ -20,7 +20,7 @@ const FAULTS = [
 ];
 
 const rounds = Number(process.argv[2] ?? 20);
-const cluster = await LocalCluster.start({ name: 'elections' });
+const cluster = await Cluster.start({ name: 'elections' });
 const trial = new ElectionTrial(cluster, { programs: 10, candidates: 10, ttlMs: TTL_MS });
 try {
   await trial.begin();

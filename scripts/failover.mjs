@@ -4,9 +4,9 @@
  */
 import { connect } from 'quorate';
 
+import { Cluster } from './harness/cluster.mjs';
 import { figure, percentile, table } from './support/figures.mjs';
 import { killLeaderTrial, stopLeaderTrial } from './support/failover-trial.mjs';
-import { LocalCluster } from './support/local-cluster.mjs';
 
 const trials = Number(process.argv[2] ?? 20);
 if (!Number.isInteger(trials) || trials < 1) {
@@ -14,7 +14,7 @@ if (!Number.isInteger(trials) || trials < 1) {
   process.exit(2);
 }
 
-const cluster = await LocalCluster.start({ name: 'failover' });
+const cluster = await Cluster.start({ name: 'failover' });
 try {
   const db = await connect(cluster.endpoints);
   try {

@@ -14,7 +14,7 @@ import { promisify } from 'node:util';
 
 import { connect } from 'quorate';
 
-import { LocalCluster } from './support/local-cluster.mjs';
+import { Cluster } from './harness/cluster.mjs';
 import { contentsOf } from './support/store-contents.mjs';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
@@ -25,7 +25,7 @@ const UNNEEDED = ['LOG', 'LOG.old', 'LOCK'];
 const run = promisify(execFile);
 
 const changelog = await readFile(path.join(ROOT, 'CHANGELOG.md'), 'utf8');
-const cluster = await LocalCluster.start({
+const cluster = await Cluster.start({
   nodes: 1,
   name: 'kept',
   args: ['--history-kept-ms', String(30 * DAY_MS)],
@@ -42,7 +42,7 @@ try {
   await cluster.dispose();
 }
 
-/** @param {import('./support/local-node.mjs').LocalNode} n1 @param {string} target */
+/** @param {import('./harness/local-node.mjs').LocalNode} n1 @param {string} target */
 async function record(n1, target) {
   const db = await connect(cluster.endpoints);
   await fill(db);
@@ -82,7 +82,7 @@ async function fill(db) {
   await quorate(
     'snapshot',
     'save',
-    path.join(cluster.folder, 'first.snapshot'),
+    path.join(cluster.backend.folder, 'first.snapshot'),
     '--endpoints',
     cluster.endpoints,
   );

@@ -17,12 +17,12 @@ import { parseArgs, promisify } from 'node:util';
 
 import { connect } from 'quorate';
 
+import { Cluster } from './harness/cluster.mjs';
 import { figure, table } from './support/figures.mjs';
-import { LocalCluster } from './support/local-cluster.mjs';
 import { SteadyWriter } from './support/steady-writer.mjs';
 import { waitFor } from './support/wait-for.mjs';
 
-/** @typedef {import('./support/local-node.mjs').LocalNode} LocalNode */
+/** @typedef {import('./harness/local-node.mjs').LocalNode} LocalNode */
 
 const MAIN = fileURLToPath(new URL('../dist/bin/quorate.js', import.meta.url));
 const BOUND_S = 30;
@@ -32,8 +32,8 @@ const { values } = parseArgs({
   options: { tls: { type: 'boolean', default: false }, only: { type: 'string', default: '' } },
 });
 /** Takes a snapshot after some seconds, so that there is one to damage. */
-const cluster = await LocalCluster.start({ tls: values.tls, args: ['--snapshot-log-bytes', '1048576'] });
-const tls = cluster.clientKeys === null ? {} : { tls: cluster.clientKeys };
+const cluster = await Cluster.start({ tls: values.tls, args: ['--snapshot-log-bytes', '1048576'] });
+const tls = cluster.backend.clientKeys === null ? {} : { tls: cluster.backend.clientKeys };
 /** @type {[string, string, number][]} */
 const rows = [];
 
@@ -44,7 +44,7 @@ try {
     const until = writer.acknowledged.size + WRITES_BETWEEN;
     await waitFor('more writes', () => (writer.acknowledged.size >= until ? true : undefined));
   };
-  for (const id of ['n4', 'n5', 'n6']) await timed('added', await cluster.newcomer(id), join);
+  for (const id of ['n4', 'n5', 'n6']) await timed('added', await cluster.backend.newcomer(id), join);
   await quorate('member', 'remove', 'n1');
   await cluster.node('n1').kill9();
   const members = ['n2', 'n3', 'n4', 'n5', 'n6'].map((id) => cluster.node(id));
@@ -172,7 +172,7 @@ async function flip({ id, dataDir }, pattern) {
 
 /** @param {readonly string[]} words */
 async function quorate(...words) {
-  const keys = cluster.clientKeys === null ? [] : ['--tls', cluster.clientKeys];
+  const keys = cluster.backend.clientKeys === null ? [] : ['--tls', cluster.backend.clientKeys];
   const all = [MAIN, ...words, '--endpoints', cluster.endpoints, ...keys];
   await promisify(execFile)(process.execPath, all);
 }

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
-import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { Programs } from './programs.mjs';
 import { Server } from './server.mjs';
@@ -19,7 +19,7 @@ export class Deployment {
   #programs;
   #password;
 
-  /** @param {Programs} programs @param {LocalCluster} store @param {readonly string[]} addresses */
+  /** @param {Programs} programs @param {Cluster} store @param {readonly string[]} addresses */
   constructor(programs, store, [address = '', ...others]) {
     this.#programs = programs;
     this.#password = randomBytes(16).toString('hex');
@@ -34,7 +34,7 @@ export class Deployment {
 
   static async start() {
     const programs = await Programs.prepare();
-    const deployment = new Deployment(programs, await LocalCluster.start(), await freeAddresses(7));
+    const deployment = new Deployment(programs, await Cluster.start(), await freeAddresses(7));
     // This also runs after Ctrl-C and after an error.
     process.once('exit', () => deployment.#end());
     for (const server of deployment.servers) server.start();

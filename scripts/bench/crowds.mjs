@@ -12,8 +12,8 @@ import { fileURLToPath } from 'node:url';
 
 import { connect } from 'quorate';
 
+import { Cluster } from '../harness/cluster.mjs';
 import { figure, percentile, spread, table } from '../support/figures.mjs';
-import { LocalCluster } from '../support/local-cluster.mjs';
 
 /** From the audit of watches. It uses raw sockets, which need little processor time. */
 const CROWD = fileURLToPath(new URL('../../test/support/watch-audit/crowd-program.mjs', import.meta.url));
@@ -43,7 +43,7 @@ process.stdout.write(
 
 /** Each measurement has its own cluster. @param {{ connections: number, watchesEach: number }} crowd */
 async function measure({ connections, watchesEach }) {
-  const cluster = await LocalCluster.start({ name: 'crowd', args: ['--log-level', 'warn'] });
+  const cluster = await Cluster.start({ name: 'crowd', args: ['--log-level', 'warn'] });
   try {
     const leader = await cluster.leader();
     const db = await connect(`quorate://${leader.client}`);
@@ -81,7 +81,7 @@ async function gather(address, connections, watchesEach) {
 
 /** Returns the milliseconds from the kill to the next acknowledged put. @param {number} connections */
 async function failover(connections) {
-  const cluster = await LocalCluster.start({ name: 'crowd', args: ['--log-level', 'warn'] });
+  const cluster = await Cluster.start({ name: 'crowd', args: ['--log-level', 'warn'] });
   try {
     const leader = await cluster.leader();
     const others = cluster.nodes.filter(({ id }) => id !== leader.id);

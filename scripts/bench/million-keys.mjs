@@ -15,12 +15,12 @@ import { parseArgs } from 'node:util';
 
 import { connect } from 'quorate';
 
+import { Cluster } from '../harness/cluster.mjs';
 import { figure, percentile, table } from '../support/figures.mjs';
-import { LocalCluster } from '../support/local-cluster.mjs';
 import { waitFor } from '../support/wait-for.mjs';
 import { MemoryLimit } from './memory-limit.mjs';
 
-/** @typedef {import('../support/local-node.mjs').LocalNode} LocalNode @typedef {Awaited<ReturnType<typeof connect>>} Db */
+/** @typedef {import('../harness/local-node.mjs').LocalNode} LocalNode @typedef {Awaited<ReturnType<typeof connect>>} Db */
 
 const MIB = 1_024 * 1_024;
 /** Far below the limit of a request. */
@@ -68,7 +68,7 @@ process.stdout.write(
 /** @param {number} budgetMib */
 async function measured(budgetMib) {
   const args = ['--log-level', 'warn', '--memory-budget-bytes', String(budgetMib * MIB)];
-  const cluster = await LocalCluster.start({ name: 'bench', nodes: 1, args });
+  const cluster = await Cluster.start({ name: 'bench', nodes: 1, args });
   /** @type {MemoryLimit | null} */
   let limit = null;
   try {

@@ -10,8 +10,8 @@ import { parseArgs } from 'node:util';
 
 import { connect } from 'quorate';
 
+import { Cluster } from '../harness/cluster.mjs';
 import { figure, median, table } from '../support/figures.mjs';
-import { LocalCluster } from '../support/local-cluster.mjs';
 import { KEY_COUNT, keyOf } from './keys.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof connect>>} Db @typedef {{ ops: number, cpuMs: number, nodesCpuMs: number }} Turn */
@@ -27,7 +27,7 @@ const WARM_UP_TURNS = 2;
 const KINDS = /** @type {const} */ (['with', 'without']);
 const VALUE = new Uint8Array(randomBytes(256));
 
-const cluster = await LocalCluster.start({ name: 'bench', args: ['--log-level', 'warn'] });
+const cluster = await Cluster.start({ name: 'bench', args: ['--log-level', 'warn'] });
 try {
   await cluster.leader();
   const rows = [['puts', 'with / without, ops/s', 'processor time a put, with', 'without', 'with / without']];

@@ -1,6 +1,6 @@
 import path from 'node:path';
 
-import { LocalCluster } from '../support/local-cluster.mjs';
+import { Cluster } from '../harness/cluster.mjs';
 
 /**
  * @typedef {import('./disks.mjs').MachineRoom} MachineRoom
@@ -15,7 +15,7 @@ export class Site {
   #room;
   #env;
 
-  /** @param {MachineRoom} room @param {Rack} rack @param {LocalCluster} cluster @param {Env} env */
+  /** @param {MachineRoom} room @param {Rack} rack @param {Cluster} cluster @param {Env} env */
   constructor(room, rack, cluster, env) {
     this.cluster = cluster;
     this.rack = rack;
@@ -29,7 +29,7 @@ export class Site {
    */
   static async on(room, rack, env) {
     const dataDirs = rack.disks.map(({ folder }) => path.join(folder, 'data'));
-    const cluster = await LocalCluster.plan({ name: 'powercuts', nodes: dataDirs.length, dataDirs, env });
+    const cluster = await Cluster.plan({ name: 'powercuts', nodes: dataDirs.length, dataDirs, env });
     return new Site(room, rack, cluster, env);
   }
 

@@ -37,7 +37,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { connect } from 'quorate';
 
-import { LocalCluster } from './local-cluster.mjs';
+import { Cluster } from '../harness/cluster.mjs';
 import { waitFor } from './wait-for.mjs';
 
 const ATTACKS = fileURLToPath(new URL('../attacks/', import.meta.url));
@@ -106,7 +106,7 @@ export async function runAttack(name, size, change = {}) {
   const isSmall = size === 'small';
   const heap = isSmall ? ` --max-old-space-size=${attack.heapMiB ?? HEAP_MIB}` : '';
   const turns = await mkdtemp(path.join(tmpdir(), 'quorate-turns-'));
-  const cluster = await LocalCluster.plan({
+  const cluster = await Cluster.plan({
     args: isSmall ? (attack.nodeArgs ?? []) : [],
     env: { NODE_OPTIONS: `--import ${PROBE}${heap}`, QUORATE_LOOP_PROBE: turns },
   });

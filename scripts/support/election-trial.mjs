@@ -1,7 +1,7 @@
 /**
  * An election with many processes. Its leader is repeatedly killed or paused. Measures the time until the next leader,
  * and checks that there are never two.
- * @typedef {import('./local-cluster.mjs').LocalCluster} LocalCluster
+ * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
  * @typedef {{ readonly token: number, readonly program: Program }} Leader
  * @typedef {{ readonly child: import('node:child_process').ChildProcess }} Program
  * @typedef {'killed' | 'paused'} Fault
@@ -32,7 +32,7 @@ export class ElectionTrial {
   /** Tokens with which a write was too late. @type {Set<number>} */
   #refused = new Set();
 
-  /** @param {LocalCluster} cluster @param {Plan} plan */
+  /** @param {Cluster} cluster @param {Plan} plan */
   constructor(cluster, plan) {
     this.#cluster = cluster;
     this.#plan = plan;

@@ -1,7 +1,7 @@
 /**
  * Measures what clients notice when the leader ends, in one trial each for a crash and a graceful stop. After a trial
  * the node runs again and the cluster is complete.
- * @typedef {import('./local-cluster.mjs').LocalCluster} LocalCluster
+ * @typedef {import('../harness/cluster.mjs').Cluster} Cluster
  * @typedef {{ put(key: string, value: string): Promise<unknown> }} Writer
  */
 import { waitFor } from './wait-for.mjs';
@@ -13,7 +13,7 @@ const PATIENCE_MS = 20_000;
 
 /**
  * Returns the milliseconds from SIGKILL of the leader to the first acknowledgement of a write that began after it.
- * @param {LocalCluster} cluster @param {Writer} db @returns {Promise<number>}
+ * @param {Cluster} cluster @param {Writer} db @returns {Promise<number>}
  */
 export async function killLeaderTrial(cluster, db) {
   const leader = await cluster.leader();
@@ -41,7 +41,7 @@ async function firstAcknowledged(db, deadline) {
 /**
  * Stops the leader with SIGTERM while clients write continuously. Returns the slowest write, the longest time without
  * any acknowledgement, and every error.
- * @param {LocalCluster} cluster @param {Writer} db
+ * @param {Cluster} cluster @param {Writer} db
  * @returns {Promise<{ slowestWriteMs: number, longestGapMs: number, writes: number, errors: string[] }>}
  */
 export async function stopLeaderTrial(cluster, db) {

@@ -2,7 +2,7 @@ import { cp } from 'node:fs/promises';
 
 import { connect } from 'quorate';
 
-import { LocalCluster } from './local-cluster.mjs';
+import { Cluster } from '../harness/cluster.mjs';
 import { waitFor } from './wait-for.mjs';
 
 /** @typedef {{ readonly folder: string, readonly id: string, readonly isClosed: boolean }} LeftDirectory */
@@ -20,7 +20,7 @@ const VALUE = 'x'.repeat(400);
  */
 export async function withTwoDirectories(use) {
   const args = ['--snapshot-log-bytes', '131072'];
-  const cluster = await LocalCluster.plan({ name: 'damage', nodes: 1, args });
+  const cluster = await Cluster.plan({ name: 'damage', nodes: 1, args });
   try {
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('a cluster has a node');
@@ -50,7 +50,7 @@ export async function withTwoDirectories(use) {
 
 /**
  * Waits until the node is ready, for up to a minute because the machine can be busy. @param
- * {import('./local-node.mjs').LocalNode} node
+ * {import('../harness/local-node.mjs').LocalNode} node
  */
 async function served(node) {
   node.launch();

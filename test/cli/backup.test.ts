@@ -25,7 +25,7 @@ test('a backup that is taken under load is restored as a new cluster with every 
   const load = new PutLoad(db);
   await waitFor('some load', () => (load.acknowledged.size > 200 ? true : undefined));
   const acknowledged = new Map(load.acknowledged);
-  const file = path.join(old.local.folder, 'saved');
+  const file = path.join(old.backend.folder, 'saved');
   const saved = await quorate(['snapshot', 'save', file, '--endpoints', old.endpoints]);
   await load.stop();
   const { revision: newest } = await db.put('after', 'the backup');
@@ -40,7 +40,7 @@ test('a backup that is taken under load is restored as a new cluster with every 
   expect(await quorate(restore), 'nothing is overwritten').toMatchObject({ code: 1 });
 
   // The old cluster still runs, and neither affects the other.
-  await fresh.local.startAll();
+  await fresh.startAll();
   const other = await fresh.connect();
   expect(await lostPuts(other, { acknowledged })).toEqual([]);
   expect(await differences(other, records)).toEqual([]);
@@ -50,7 +50,7 @@ test('a backup that is taken under load is restored as a new cluster with every 
 
 test('a snapshot is saved at the target of a link, and replaces only files', async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const { folder } = cluster.local;
+  const { folder } = cluster.backend;
   const at = (name: string): string => path.join(folder, name);
   await writeFile(at('older'), 'to be replaced');
   await symlink('older', at('link'));
@@ -75,7 +75,7 @@ test('a snapshot is saved at the target of a link, and replaces only files', asy
 
 test('a backup schedule continues after an outage, keeps other files, and its newest backup can be restored', async () => {
   await using old = await startCluster({ nodes: 1 });
-  const folder = path.join(old.local.folder, 'backups');
+  const folder = path.join(old.backend.folder, 'backups');
   await mkdir(folder);
   await writeFile(path.join(folder, 'monday.snapshot'), 'made by hand');
   const damaged = 'quorate-2026-01-01T00-00-00-000Z.snapshot';
@@ -86,7 +86,7 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   await schedule.prints(/(?:clusterId[^]*){3}/u);
   await Promise.all(old.nodes.map((node) => old.kill9(node)));
   await schedule.logs(/"code":"UNAVAILABLE"/u);
-  await old.local.startAll();
+  await old.startAll();
   await db.put('after', 'the outage');
   const before = schedule.out.length;
   // The first snapshot after the write may have begun before it.
@@ -104,7 +104,7 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   const { restore, ...planned } = await planRestored(path.join(folder, made.at(-1) ?? ''), old);
   await using fresh = planned.fresh;
   expect(await quorate(restore)).toMatchObject({ code: 0 });
-  await fresh.local.startAll();
+  await fresh.startAll();
   expect((await (await fresh.connect()).get('after'))?.text()).toBe('the outage');
 });
 
@@ -113,7 +113,7 @@ test('a node knows the age of the last backup, also after a restart', async () =
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is one');
   expect(await node.status()).toMatchObject({ backupMsAgo: null });
-  const file = path.join(cluster.local.folder, 'saved');
+  const file = path.join(cluster.backend.folder, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
     code: 0,
   });
@@ -129,7 +129,7 @@ test('a node knows the age of the last backup, also after a restart', async () =
 test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   await loadRecords(await cluster.connect(), MIME_RECORDS, LOAD);
-  const { folder } = cluster.local;
+  const { folder } = cluster.backend;
   const file = path.join(folder, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
     code: 0,
@@ -159,7 +159,7 @@ test('each flipped bit of a backup is refused with the number of the chunk, and 
   }
 
   const named = await spoil((data + 1) * 8);
-  const args = ['--peers', cluster.local.peers, '--output', path.join(folder, 'none')];
+  const args = ['--peers', cluster.backend.peers, '--output', path.join(folder, 'none')];
   for (const command of [
     ['verify', spoilt],
     ['restore', spoilt, ...args],

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
 import { link } from '../support/faults/vocabulary.ts';
 import { PutLoad } from '../support/put-load.ts';
 import { quorate } from './cli-process.ts';
@@ -16,7 +17,7 @@ interface Told {
   readonly causes: readonly string[];
 }
 
-async function doctor({ nodes }: ProcessCluster): Promise<Told> {
+async function doctor({ nodes }: Cluster): Promise<Told> {
   const endpoints = `quorate://${nodes.map(({ client }) => client).join(',')}`;
   const { code, out } = await quorate(['doctor', '-o', 'json', '--endpoints', endpoints]);
   const lines = out.split('\n').filter((line) => line !== '');
@@ -31,7 +32,7 @@ async function doctor({ nodes }: ProcessCluster): Promise<Told> {
  * Waits until the doctor reports the cause. Links are closed after ten heartbeats, and disks are measured over many
  * syncs.
  */
-async function toldOf(cluster: ProcessCluster, cause: string): Promise<Told> {
+async function toldOf(cluster: Cluster, cause: string): Promise<Told> {
   return await waitFor(
     cause,
     async () => {
@@ -43,7 +44,7 @@ async function toldOf(cluster: ProcessCluster, cause: string): Promise<Told> {
 }
 
 test('the doctor names faults between processes, and nothing after their repair', async () => {
-  await using cluster = await ProcessCluster.start();
+  await using cluster = await Cluster.start(withFaults());
   const [, n2, n3] = cluster.nodes;
   if (n2 === undefined || n3 === undefined) throw new Error('there are three nodes');
   expect((await doctor(cluster)).causes, 'just started').toEqual(['on-loopback']);
@@ -69,7 +70,7 @@ test('the doctor names faults between processes, and nothing after their repair'
 });
 
 test('under load, the doctor names a slow disk and a wrong clock', async ({ skip }) => {
-  await using cluster = await ProcessCluster.start();
+  await using cluster = await Cluster.start(withFaults());
   const { stallSync } = cluster.capabilities;
   if (!stallSync.able) return skip(stallSync.why);
   const [, n2, n3] = cluster.nodes;

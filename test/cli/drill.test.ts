@@ -112,7 +112,7 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
   const args = ['drill', 'leader-isolate', '--for', '3s', '--endpoints', cluster.endpoints];
   await using running = new Running(args);
   const [, id = ''] = await running.logs(/^starting in 1 s: the leader (\S+) /mu);
-  const struck = cluster.local.node(id);
+  const struck = cluster.node(id);
   await waitFor('it is cut off', async () => {
     const { members } = await struck.status();
     return members.filter(({ linked }) => linked).length === 1 ? true : undefined;
@@ -124,7 +124,7 @@ test('a command that is killed during a drill leaves a cluster that recovers by 
   expect(second.code).toBe(1);
   expect(second.err).toContain('DRILL_REFUSED');
 
-  await cluster.local.wholeAgain();
+  await cluster.wholeAgain();
   expect(await countOf(cluster, RECORDS)).toBe(1);
   await waitFor('its keys gone', async () => ((await db.count(PROBES)) === 0 ? true : undefined), 40_000);
   const report = await quorate(['report', '-o', 'raw', '--endpoints', cluster.endpoints]);

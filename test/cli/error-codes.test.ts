@@ -4,6 +4,7 @@ import path from 'node:path';
 
 import { expect, test } from 'vitest';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect, json, QuorateError } from '../../src/client/index.ts';
 import { IDENTITY_FILE } from '../../src/storage/directory/identity.ts';
@@ -11,7 +12,7 @@ import { seal } from '../../src/storage/contract/sealed.ts';
 import { WATERMARK_FILE } from '../../src/storage/log/watermark-slots.ts';
 import { ERROR_CODES } from '../../src/wire/errors.ts';
 import { startCluster, type Database } from '../support/cluster.ts';
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
 import { quorate } from './cli-process.ts';
 
 type Calls = Readonly<Record<string, (db: Database) => Promise<unknown>>>;
@@ -143,7 +144,7 @@ test('a node that ends because of a damaged or failing disk reports that', async
 
 test('a sync that fails ends the node with IO_FAILED', async (context) => {
   HERE.add('IO_FAILED');
-  await using cluster = await ProcessCluster.start({ nodes: 1 });
+  await using cluster = await Cluster.start(withFaults({ nodes: 1 }));
   const { failSync } = cluster.capabilities;
   if (!failSync.able) return context.skip(failSync.why);
   const [node] = cluster.nodes;

@@ -18,16 +18,16 @@ test('a backup keeps all fences, and no token of the old cluster is valid after 
   await db.fences.set('jobs/', { lock: LOCK });
   const before = await takeTicket(old);
   await db.put('jobs/state', 'before', { fence: { lock: LOCK, token: before } });
-  const file = path.join(old.local.folder, 'saved');
+  const file = path.join(old.backend.folder, 'saved');
   expect(await quorate(['snapshot', 'save', file, '--endpoints', old.endpoints])).toMatchObject({ code: 0 });
   // The old cluster continues, and grants a token that is not in the backup.
   const later = await takeTicket(old);
   await leave(old, before);
   await db.put('jobs/state', 'later', { fence: { lock: LOCK, token: later } });
 
-  const dataDir = path.join(old.local.folder, 'restored', 'n1');
+  const dataDir = path.join(old.backend.folder, 'restored', 'n1');
   await using fresh = await planCluster({ nodes: 1, dataDirs: [dataDir] });
-  const { name, peers } = fresh.local;
+  const { name, peers } = fresh.backend;
   const output = path.dirname(dataDir);
   const restored = await quorate([
     'snapshot',
@@ -41,7 +41,7 @@ test('a backup keeps all fences, and no token of the old cluster is valid after 
     output,
   ]);
   expect(restored, restored.err).toMatchObject({ code: 0 });
-  await fresh.local.startAll();
+  await fresh.startAll();
   const other = await fresh.connect();
 
   const write = (token: number) => other.put('jobs/state', 'new', { fence: { lock: LOCK, token } });

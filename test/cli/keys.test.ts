@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
-import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { quorate } from './cli-process.ts';
 
-let cluster: LocalCluster;
+let cluster: Cluster;
 const env: Record<string, string> = {};
 
 beforeAll(async () => {
-  cluster = await LocalCluster.start();
+  cluster = await Cluster.start();
   env['QUORATE_ENDPOINTS'] = cluster.endpoints;
 });
 

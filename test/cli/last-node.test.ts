@@ -48,7 +48,7 @@ test('if two of three disks are lost, the third one becomes a cluster with every
   await load.stop();
   await Promise.all(lost.map(({ dataDir }) => rm(dataDir, { recursive: true })));
 
-  const file = path.join(old.local.folder, 'rescued');
+  const file = path.join(old.backend.folder, 'rescued');
   const saved = await saveStopped(file, last, '-o', 'json');
   expect(saved, saved.err).toMatchObject({ code: 0 });
   const { index, revision, voters } = JSON.parse(saved.out);
@@ -61,7 +61,7 @@ test('if two of three disks are lost, the third one becomes a cluster with every
   await using fresh = planned.fresh;
   const restored = await quorate(restore);
   expect(restored, restored.err).toMatchObject({ code: 0 });
-  await fresh.local.startAll();
+  await fresh.startAll();
   const other = await fresh.connect();
   expect(await lostPuts(other, load)).toEqual([]);
   expect(await differences(other, records)).toEqual([]);
@@ -95,7 +95,7 @@ test.for(DAMAGES)(
     const first = said.indexOf(`quorate snapshot save rescued.snapshot --data ${node.dataDir}`);
     const [save = '', restore = '', goOn = ''] = said.slice(first);
     const typed = async (line: string): Promise<Ended> => {
-      const words = line.replace('rescued.snapshot', path.join(cluster.local.folder, 'rescued.snapshot'));
+      const words = line.replace('rescued.snapshot', path.join(cluster.backend.folder, 'rescued.snapshot'));
       return await quorate(words.split(' ').slice(1));
     };
     expect(await typed(save)).toMatchObject({
@@ -115,7 +115,7 @@ test.for(DAMAGES)(
 
 test('a directory that is in use, damaged or invalid is refused with a specific error, and so is a file in it, and no files are left behind', async () => {
   await using cluster = await startCluster();
-  const { folder } = cluster.local;
+  const { folder } = cluster.backend;
   await loadRecords(await cluster.connect(), SOME_RECORDS, LOAD);
   await caughtUp(cluster);
   const [node] = cluster.nodes;

@@ -68,7 +68,7 @@ test('keep-alive waits while there is no majority, and continues with the next l
   if (follower === undefined) throw new Error('two follow');
   await Promise.all([cluster.kill9(await cluster.leader()), cluster.kill9(follower)]);
   const heard = kept.command.out.split('\n').length;
-  await cluster.local.startAll();
+  await cluster.startAll();
   await kept.command.prints(lines(SOME_TTL_MS, heard + 2));
   const db = await cluster.connect();
   expect((await db.get('held'))?.lease).toBe(kept.id);

@@ -118,7 +118,7 @@ test('without a cluster the command waits for the given time, and prints the rea
   const late = await quorate(['lock', 'jobs', '--timeout', '1s', ...at, ...node(SAYS_WHAT_IT_IS)]);
   expect(late).toMatchObject({ code: 5, out: '', err: expect.stringContaining('error[UNAVAILABLE]') });
   await patient.logs(/waiting for/u);
-  await cluster.local.startAll();
+  await cluster.startAll();
   const { code, err } = await patient.ended;
   expect(code).toBe(0);
   expect(err).toMatch(/^waiting for lock jobs: no node answers \(tried [\d.:]+ ECONNREFUSED\)\n$/u);

@@ -16,7 +16,7 @@ test('a client keeps its connection while the first node is replaced and another
     expect(ended).toMatchObject({ code: 0 });
   };
   const add = async (id: string): Promise<void> => {
-    const node = await cluster.local.newcomer(id);
+    const node = await cluster.backend.newcomer(id);
     node.launch();
     await waitFor(`${id} to ask`, async () =>
       (await node.status()).waitingFor.includes('quorate member add') ? true : undefined,
@@ -38,7 +38,7 @@ test('a client keeps its connection while the first node is replaced and another
   await add('n2');
   await change('remove', 'n1');
   await waitFor('n1 to wait until it is added again', async () =>
-    (await cluster.local.node('n1').status()).waitingFor.includes('quorate member add') ? true : undefined,
+    (await cluster.node('n1').status()).waitingFor.includes('quorate member add') ? true : undefined,
   );
   await connectedTo('n2');
   const seen = new Set<string>();

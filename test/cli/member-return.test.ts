@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
-import { startArgs } from '../../scripts/support/local-cluster.mjs';
+import { startArgs } from '../../scripts/harness/local-node.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { startCluster, type Cluster, type LocalNode } from '../support/cluster.ts';
 import { quorate, type Ended } from './cli-process.ts';
@@ -22,7 +22,7 @@ test('a returning node finds a leader that it did not know, and a node that was 
   const [away, asked] = await cluster.followers();
   if (away === undefined || asked === undefined) throw new Error('there are two');
   await away.kill9();
-  const n4 = await cluster.local.newcomer('n4');
+  const n4 = await cluster.backend.newcomer('n4');
   // The request reaches the leader nevertheless.
   n4.launch(startArgs(n4, 'test', `${asked.id}=${asked.peer},n4=${n4.peer}`));
   await asksToJoin(n4);
@@ -44,20 +44,20 @@ test('one node becomes three, which all return after a restart, also a later one
   const db = await cluster.connect();
   await db.put('first', 'alone');
   for (const id of ['n2', 'n3']) {
-    const node = await cluster.local.newcomer(id);
+    const node = await cluster.backend.newcomer(id);
     node.launch();
     await asksToJoin(node);
     expect(await typed(cluster, `member add ${id}`)).toMatchObject({ code: 0, err: '' });
     await node.ready();
   }
   await Promise.all(cluster.nodes.map((node) => node.kill9()));
-  await cluster.local.startAll();
+  await cluster.startAll();
 
-  const lost = cluster.local.node('n2');
+  const lost = cluster.node('n2');
   await lost.kill9();
   await rm(lost.dataDir, { recursive: true });
   await lost.start();
-  const own = await cluster.connect({}, [lost]);
+  const own = await cluster.connect({ only: [lost] });
   expect((await own.get('first'))?.text()).toBe('alone');
   expect(await typed(cluster, 'member list')).toMatchObject({
     code: 0,

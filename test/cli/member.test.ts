@@ -15,7 +15,7 @@ test('a new machine replaces a dead one, the leader is removed too, and no call 
 
   // The node is allowed to join before it is started, and gets a vote later.
   expect(await member('add', 'n4')).toMatchObject({ code: 0, out: 'n1,n2,n3\n' });
-  const n4 = await cluster.local.newcomer('n4');
+  const n4 = await cluster.backend.newcomer('n4');
   await n4.start();
   expect(await member('add', 'n4')).toMatchObject({ code: 0, out: 'n1,n2,n3,n4\n' });
 

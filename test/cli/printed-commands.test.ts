@@ -26,11 +26,11 @@ class Shell {
     this.#env = { ...process.env, ...client, PATH };
   }
 
-  static async beside({ local, endpoints }: Cluster): Promise<Shell> {
-    await mkdir(path.join(local.folder, 'bin'));
+  static async beside({ backend, endpoints }: Cluster): Promise<Shell> {
+    await mkdir(path.join(backend.folder, 'bin'));
     const script = `#!/bin/sh\nexec "${process.execPath}" "${MAIN}" "$@"\n`;
-    await writeFile(path.join(local.folder, 'bin', 'quorate'), script, { mode: 0o755 });
-    return new Shell(local.folder, endpoints);
+    await writeFile(path.join(backend.folder, 'bin', 'quorate'), script, { mode: 0o755 });
+    return new Shell(backend.folder, endpoints);
   }
 
   async type(line: string): Promise<string> {
@@ -52,13 +52,13 @@ async function printed(node: LocalNode, pattern: RegExp): Promise<string> {
 
 test('for every problem that prevents a node from joining, the printed command repairs the cluster, also with TLS', async () => {
   await using cluster = await planCluster();
-  const { local } = cluster;
-  const n4 = await local.newcomer('n4');
+  const { backend } = cluster;
+  const n4 = await backend.newcomer('n4');
   const shell = await Shell.beside(cluster);
   const argsOf = (node: LocalNode): readonly string[] => [
     ...node.args,
     '--tls',
-    path.join(local.folder, 'certs', node.id),
+    path.join(backend.folder, 'certs', node.id),
   ];
   const founders = cluster.nodes.filter((node) => node !== n4);
   const peers = founders.map(({ id, peer }) => `${id}=${peer}`).join();
@@ -83,7 +83,7 @@ test('for every problem that prevents a node from joining, the printed command r
 
   // The command line has another cluster, or the directory of another node.
   await n4.stop();
-  n4.launch(argsOf(n4).map((word) => (word === local.name ? 'other' : word)));
+  n4.launch(argsOf(n4).map((word) => (word === backend.name ? 'other' : word)));
   const name = await printed(n4, /belongs to cluster "(\w+)", not to "other"/u);
   await n4.exit;
   const [n1] = founders;
@@ -91,7 +91,7 @@ test('for every problem that prevents a node from joining, the printed command r
   n4.launch(argsOf(n4).map((word) => (word === n4.dataDir ? n1.dataDir : word)));
   await printed(n4, /(name the data directory of n4)/u);
   await n4.exit;
-  await n4.start(argsOf(n4).map((word) => (word === local.name ? name : word)));
+  await n4.start(argsOf(n4).map((word) => (word === backend.name ? name : word)));
 
   // All disks except one are lost.
   await Promise.all(cluster.nodes.map((node) => node.kill9()));

@@ -50,7 +50,7 @@ test('transfer prints the reason if it cannot move the leadership, and changes n
   // write that all nodes have applied proves that the two are connected again.
   const db = await cluster.connect();
   await db.put('resumed', stopped.id);
-  await cluster.local.wholeAgain();
+  await cluster.wholeAgain();
   await killed.kill9();
   expect(await transfer('--to', killed.id)).toMatchObject({
     code: 5,

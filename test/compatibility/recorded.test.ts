@@ -26,7 +26,7 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
     const folder = n1?.dataDir ?? '';
     await mkdir(folder);
     await promisify(execFile)('tar', ['-xzf', at('data.tar.gz'), '-C', folder]);
-    await cluster.local.startAll();
+    await cluster.startAll();
     const db = await cluster.connect();
     const contents = await contentsOf(db);
     expect(contents).toEqual(await json('contents.json'));
@@ -38,13 +38,13 @@ describe.each(VERSIONS)('the files recorded from version %s', (version) => {
 
   test('include a backup that this version restores to a new cluster with the same entries', async () => {
     await using cluster = await planCluster({ nodes: 1, name: 'restored' });
-    const { folder, peers } = cluster.local;
+    const { folder, peers } = cluster.backend;
     const output = path.join(folder, 'restored');
     const flags = ['--cluster', 'restored', '--peers', peers, '--output', output];
     const restored = await quorate(['snapshot', 'restore', at('backup.snapshot'), ...flags]);
     expect(restored, restored.err).toMatchObject({ code: 0 });
     await cp(path.join(output, 'n1'), cluster.nodes[0]?.dataDir ?? '', { recursive: true });
-    await cluster.local.startAll();
+    await cluster.startAll();
     const { entries } = await contentsOf(await cluster.connect());
     expect(entries).toEqual((await json('contents.json'))['entries']);
   });

@@ -1,6 +1,6 @@
 import { ROWS } from '../matrix/rows.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
-import { ContainerCluster } from './support/cluster.ts';
+import { startInContainers } from './support/cluster.ts';
 
 /**
  * A sample with both cluster sizes and every kind of fault that containers simulate better than processes: pause,
@@ -18,7 +18,7 @@ const scenarios = ROWS.flatMap((row) =>
 for (const scenario of scenarios.filter(
   ({ row, secondsMax }) => SAMPLE.has(row) && secondsMax === undefined,
 )) {
-  testScenario(scenario, (plan) => ContainerCluster.start(plan), {
+  testScenario(scenario, startInContainers, {
     tags: SHORT.has(scenario.row) ? [] : ['long'],
   });
 }

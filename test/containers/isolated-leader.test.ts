@@ -1,9 +1,10 @@
 import { expect } from 'vitest';
 
+import type { Cluster } from '../../scripts/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { milliseconds, report } from '../support/report.ts';
-import { startCluster, type ContainerCluster } from './support/cluster.ts';
+import { startCluster, type Containers } from './support/cluster.ts';
 import { testOverTrials, type Bound } from '../support/trials.ts';
 
 const DEADLINE_MS = 2_000;
@@ -55,7 +56,7 @@ testOverTrials(
 );
 
 /** Checks that each node serves the same write to a client outside, and that all links pass data. */
-async function expectOneStore(cluster: ContainerCluster): Promise<void> {
+async function expectOneStore(cluster: Cluster<Containers>): Promise<void> {
   const db = await cluster.connect();
   const { revision } = await db.put('greeting', 'hello');
   for (const node of cluster.nodes) {

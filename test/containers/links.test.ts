@@ -4,10 +4,11 @@
  */
 import { expect, test } from 'vitest';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import type { FaultNode, Proof } from '../support/faults/vocabulary.ts';
 import { link } from '../support/faults/vocabulary.ts';
 import { report } from '../support/report.ts';
-import { ContainerCluster } from './support/cluster.ts';
+import { Containers } from './support/cluster.ts';
 import { BURST_BYTES } from './support/packet-filter.ts';
 
 /** No process listens there. The filter counts a packet before the network reports that. */
@@ -18,7 +19,7 @@ const PACKET_BYTES = PAYLOAD_BYTES + 28;
 
 interface Word {
   readonly name: string;
-  readonly say: (cluster: ContainerCluster, nodes: Five) => Promise<void>;
+  readonly say: (cluster: Cluster<Containers>, nodes: Five) => Promise<void>;
   /** The nodes from which n1 to n5 receive packets. */
   readonly hears: readonly [string, string, string, string, string];
 }
@@ -101,17 +102,17 @@ test('a lossy link loses its share at random, and a throttled one delivers at it
 });
 
 /** A cluster without running nodes. Hosts do not report closed ports either, so only the test's packets are counted. */
-async function quietCluster(nodes: number): Promise<ContainerCluster> {
-  const cluster = await ContainerCluster.plan({ nodes });
+async function quietCluster(nodes: number): Promise<Cluster<Containers>> {
+  const cluster = new Cluster(await Containers.plan({ nodes }));
   const rules =
     'add table inet quiet\nadd chain inet quiet out { type filter hook output priority 0; }\n' +
     'add rule inet quiet out icmp type destination-unreachable drop\n';
-  for (const node of cluster.nodes) await cluster.host(node).pod.run('nft', ['--file', '-'], rules);
+  for (const node of cluster.nodes) await cluster.backend.host(node).pod.run('nft', ['--file', '-'], rules);
   return cluster;
 }
 
 /** For each node, the ids of the nodes whose packets were let through. */
-async function whoHearsWhom(cluster: ContainerCluster): Promise<readonly string[]> {
+async function whoHearsWhom(cluster: Cluster<Containers>): Promise<readonly string[]> {
   const before = await cluster.proof();
   for (const from of cluster.nodes) await send(cluster, from, others(cluster, from), 1);
   const after = await cluster.proof();
@@ -128,7 +129,7 @@ async function whoHearsWhom(cluster: ContainerCluster): Promise<readonly string[
 }
 
 async function slowedOf(
-  cluster: ContainerCluster,
+  cluster: Cluster<Containers>,
   from: FaultNode,
   to: FaultNode,
   packets: number,
@@ -143,12 +144,12 @@ async function slowedOf(
 
 /** Sends packets from the network namespace of a host. */
 async function send(
-  cluster: ContainerCluster,
+  cluster: Cluster<Containers>,
   from: FaultNode,
   to: readonly FaultNode[],
   packets: number,
 ): Promise<void> {
-  const addresses = to.map((node) => cluster.host(node).pod.address);
+  const addresses = to.map((node) => cluster.backend.host(node).pod.address);
   const program = `
     const socket = require('node:dgram').createSocket('udp4');
     const send = (address) => new Promise((resolve, reject) =>
@@ -159,7 +160,7 @@ async function send(
       socket.close();
     })();
   `;
-  await cluster.host(from).pod.run('node', ['--eval', program]);
+  await cluster.backend.host(from).pod.run('node', ['--eval', program]);
 }
 
 function difference(
@@ -174,7 +175,7 @@ function difference(
   return counted(after) - counted(before);
 }
 
-function others(cluster: ContainerCluster, node: FaultNode): readonly FaultNode[] {
+function others(cluster: Cluster<Containers>, node: FaultNode): readonly FaultNode[] {
   return cluster.nodes.filter((each) => each !== node);
 }
 

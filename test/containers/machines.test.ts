@@ -6,11 +6,12 @@ import { readdir } from 'node:fs/promises';
 
 import { expect, test } from 'vitest';
 
+import type { Cluster } from '../../scripts/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import type { FaultNode, NodeProof } from '../support/faults/vocabulary.ts';
 import { startCluster } from './support/cluster.ts';
-import type { ContainerCluster } from './support/cluster.ts';
+import type { Containers } from './support/cluster.ts';
 
 /** src/cli/terminal/exit-codes.ts */
 const EXIT_UNHEALTHY = 7;
@@ -73,7 +74,7 @@ test('a node with the same name on a new machine, with another address and an em
   const db = await cluster.connect({ only: others });
   await db.put('before', 'one');
 
-  const replaced = await cluster.replaceMachine(victim);
+  const replaced = await cluster.backend.replaceMachine(victim);
   const direct = await cluster.connect({ only: [replaced], discover: false });
   expect((await direct.get('before'))?.text()).toBe('one');
 
@@ -85,7 +86,7 @@ test('a node with the same name on a new machine, with another address and an em
 });
 
 async function cast(
-  cluster: ContainerCluster,
+  cluster: Cluster<Containers>,
 ): Promise<{ readonly victim: FaultNode; readonly others: readonly FaultNode[] }> {
   const leader = await cluster.leader();
   const victim = cluster.nodes.find((node) => node !== leader);
@@ -93,7 +94,7 @@ async function cast(
   return { victim, others: cluster.nodes.filter((node) => node !== victim) };
 }
 
-async function proofOf(cluster: ContainerCluster, { id }: FaultNode): Promise<NodeProof> {
+async function proofOf(cluster: Cluster<Containers>, { id }: FaultNode): Promise<NodeProof> {
   const found = (await cluster.proof()).nodes.find((node) => node.id === id);
   if (found === undefined) throw new Error(`no node ${id}`);
   return found;

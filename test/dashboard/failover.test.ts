@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test, type TestContext } from 'vitest';
-import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { connect } from '../../src/client/index.ts';
 import { lineFor, newToken } from '../../src/server/access/tokens.ts';
 import { quorate } from '../cli/cli-process.ts';
@@ -18,12 +18,12 @@ const INSTALL_MS = 300_000;
 
 let opened: Browser | string = '';
 /** For all tests that need no special cluster. The last one of them kills its leader. */
-let cluster: LocalCluster;
+let cluster: Cluster;
 
 beforeAll(async () => {
   opened = await openBrowser();
   if (typeof opened === 'string') report(`skipped: ${opened}`);
-  else cluster = await LocalCluster.start();
+  else cluster = await Cluster.start();
 }, INSTALL_MS);
 
 afterAll(async () => {
@@ -138,15 +138,15 @@ test('when the node that served the page is killed, the page shows the next lead
 test('with TLS, the page asks for a token, sends it to every node, and continues when its own node is killed', async (context) => {
   const browser = browserFor(context);
   await using secured = await planCluster();
-  const { nodes, local } = secured;
+  const { nodes, backend } = secured;
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));
   const authority = new TestAuthority(hosts);
   const token = newToken();
-  const tokens = path.join(local.folder, 'access-tokens');
+  const tokens = path.join(backend.folder, 'access-tokens');
   await writeFile(tokens, lineFor('reader', token));
   await Promise.all(
     nodes.map(async (node) => {
-      const tls = await writeKeys(path.join(local.folder, 'certs', node.id), authority.keys(node.id));
+      const tls = await writeKeys(path.join(backend.folder, 'certs', node.id), authority.keys(node.id));
       await node.start([...node.args, '--tls', tls, '--access-tokens', tokens]);
     }),
   );

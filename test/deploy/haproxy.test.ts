@@ -35,7 +35,7 @@ test(
     onTestFailed(() => {
       process.stderr.write(program.said());
     });
-    const tls = cluster.local.clientKeys ?? expect.unreachable('there is TLS');
+    const tls = cluster.backend.clientKeys ?? expect.unreachable('there is TLS');
     const ca = await readFile(path.join(tls, 'ca.crt'));
     const answers = async (url: string): Promise<true | undefined> =>
       (await statusCode(url, ca)) === 200 ? true : undefined;
@@ -78,7 +78,7 @@ async function statusCode(url: string, ca: Buffer): Promise<number | undefined> 
 }
 
 async function startProxy(cluster: Cluster): Promise<Proxy> {
-  const { folder } = cluster.local;
+  const { folder } = cluster.backend;
   // The certificates of the nodes are valid for this host.
   const host = cluster.nodes[0]?.client.replace(/:.*/u, '');
   // `freePorts` looks at 127.0.0.1, so it can return the ports of the nodes.

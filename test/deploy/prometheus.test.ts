@@ -33,7 +33,7 @@ test('Prometheus reads a node behind TLS, and accepts every query of the alerts 
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is one');
-  const { folder } = cluster.local;
+  const { folder } = cluster.backend;
   const tokens = path.join(folder, 'access-tokens');
   const token = await run(process.execPath, [QUORATE, 'access-token', 'prometheus', '--file', tokens]);
   await node.start([...node.args, '--access-tokens', tokens]);

@@ -102,7 +102,7 @@ test('every command in the help is tested here, or has a reason', async () => {
 
 test.each([{ tls: false }, { tls: true }])('keys and leases, TLS: $tls', async ({ tls }) => {
   await using cluster = await startCluster({ tls });
-  const target = { nodes: cluster.nodes, keys: cluster.local.clientKeys };
+  const target = { nodes: cluster.nodes, keys: cluster.backend.clientKeys };
   const [granted = ''] = await all(target, 'lease grant 600');
   const [, lease = ''] = /lease (\w+) granted/u.exec(granted) ?? [];
   expect(await all(target, `put a 1 --lease=${lease}`, 'put b 2', 'get a b --print-value-only')).toEqual([
@@ -174,7 +174,7 @@ test('members are listed, added and removed', async () => {
 
 test.each([{ tls: false }, { tls: true }])('status, backups and a new leader, TLS: $tls', async ({ tls }) => {
   await using cluster = await startCluster({ tls });
-  const target = { nodes: cluster.nodes, keys: cluster.local.clientKeys };
+  const target = { nodes: cluster.nodes, keys: cluster.backend.clientKeys };
   await all(target, 'put a 1');
   const [health = '', status = '', hashes = ''] = await all(
     target,

@@ -33,11 +33,11 @@ async function watching(session: ClientHttp2Session, headers = {}): Promise<Clie
 test('a watch ends when the access token of its client is revoked', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node = expect.unreachable('one node')] = cluster.nodes;
-  const tokens = path.join(cluster.local.folder, 'access-tokens');
+  const tokens = path.join(cluster.backend.folder, 'access-tokens');
   const [token, other] = [newToken(), newToken()];
   await writeFile(tokens, `${lineFor('ci', token)}\n${lineFor('other', other)}\n`, { mode: 0o600 });
   await node.start([...node.args, '--access-tokens', tokens]);
-  const authority = path.join(cluster.local.clientKeys ?? '', 'ca.crt');
+  const authority = path.join(cluster.backend.clientKeys ?? '', 'ca.crt');
   const session = connect(`https://${node.client}`, { ca: await readFile(authority) });
   const [revoked, kept] = [await watching(session, { token }), await watching(session, { token: other })];
   const ended = once(revoked, 'trailers');

@@ -15,7 +15,7 @@ testOverTrials(
   {},
   async (bound) => {
     await using cluster = await startCluster({ nodes: 3 });
-    const trial = new ElectionTrial(cluster.local, { programs: 3, candidates: 3, ttlMs: TTL_MS });
+    const trial = new ElectionTrial(cluster, { programs: 3, candidates: 3, ttlMs: TTL_MS });
     try {
       await trial.begin();
       const tookMs = [

@@ -119,7 +119,7 @@ async function complaintsOfLogs(
   cluster: Cluster,
   history: readonly ClientOperation[],
 ): Promise<readonly string[]> {
-  const statuses = await cluster.local.wholeAgain();
+  const statuses = await cluster.wholeAgain();
   const committed = Math.max(...statuses.map(({ commitIndex }) => commitIndex));
   const logs = [];
   for (const node of cluster.nodes) {

@@ -15,8 +15,7 @@ testOverTrials('after the leader is killed, a write is acknowledged within a sec
   const db = await cluster.connect();
   await db.put('failover/warm', 'x');
   const failoversMs: number[] = [];
-  for (let count = 0; count < FAILOVERS; count += 1)
-    failoversMs.push(await killLeaderTrial(cluster.local, db));
+  for (let count = 0; count < FAILOVERS; count += 1) failoversMs.push(await killLeaderTrial(cluster, db));
   report(`kill -9 to the first acknowledged write: ${failoversMs.map(milliseconds).join(', ')}`);
   expect((await db.get('failover/warm'))?.text()).toBe('x');
   for (const failoverMs of failoversMs) bound(() => expect(failoverMs).toBeLessThan(KILL_MAX_MS));
@@ -29,7 +28,7 @@ testOverTrials(
     await using cluster = await startCluster({ nodes: 3 });
     const db = await cluster.connect();
     for (let count = 0; count < FAILOVERS; count += 1) {
-      const felt = await stopLeaderTrial(cluster.local, db);
+      const felt = await stopLeaderTrial(cluster, db);
       const { slowestWriteMs, longestGapMs, writes } = felt;
       report(
         `graceful stop: slowest of ${writes} writes ${milliseconds(slowestWriteMs)}, ` +

@@ -1,5 +1,6 @@
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { ROWS } from '../matrix/rows.ts';
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
 import type { FaultName } from '../support/faults/vocabulary.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
 
@@ -16,7 +17,7 @@ for (const scenario of scenarios.filter(
   ({ row, secondsMax }) => SAMPLE.has(row) && secondsMax === undefined,
 )) {
   const needsShim = scenario.needs.some((fault) => FAULTS_OF_THE_SHIM.has(fault));
-  testScenario(scenario, (plan) => ProcessCluster.start(plan), {
+  testScenario(scenario, (plan) => Cluster.start(withFaults(plan)), {
     tags: needsShim ? ['long', 'cc'] : ['long'],
   });
 }

@@ -1,7 +1,8 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { withFaults } from '../support/faults/with-faults.ts';
 import { link } from '../support/faults/vocabulary.ts';
 
 const TEN_MEGABIT_BYTES = 1_250_000;
@@ -11,7 +12,7 @@ const TEN_MEGABIT_BYTES = 1_250_000;
  * program can interfere.
  */
 test('over links of 10 Mbit/s a value of a megabyte is written', async () => {
-  await using cluster = await ProcessCluster.start();
+  await using cluster = await Cluster.start(withFaults());
   const db = await cluster.connect({ timeoutMs: 20_000 });
   await db.put('before', 'narrow');
   const [n1, n2, n3] = cluster.nodes;

@@ -50,9 +50,9 @@ async function expectNoDecision(
   [first, second]: readonly [LocalNode, LocalNode],
 ): Promise<void> {
   // The first write is sent alone, right after the majority was lost.
-  const atFirst = await cluster.connect({}, [first]);
+  const atFirst = await cluster.connect({ only: [first] });
   await expectNoQuorum(bound, `${first.id}: put`, () => atFirst.put('during', 'two', DEADLINE));
-  const atSecond = await cluster.connect({}, [second]);
+  const atSecond = await cluster.connect({ only: [second] });
   await Promise.all([
     expectNoQuorum(bound, `${first.id}: get`, () => atFirst.get('before', DEADLINE)),
     expectNoQuorum(bound, `${second.id}: put`, () => atSecond.put('during', 'two', DEADLINE)),
@@ -77,7 +77,7 @@ async function expectNoQuorum(bound: Bound, what: string, call: () => Promise<un
 
 /** After the quorum is restored, the old data exists and writes succeed. */
 async function expectRecovery(cluster: Cluster, db: Database): Promise<void> {
-  await cluster.local.startAll();
+  await cluster.startAll();
   await cluster.leader();
   expect((await db.get('before'))?.text()).toBe('one');
   await db.put('after', 'three');

@@ -1,18 +1,19 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { exactlyOnce } from '../support/scenarios/sessions.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { startCluster } from '../support/cluster.ts';
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
 import { report } from '../support/report.ts';
 
 const WRITERS = 16;
 const KILLS = 3;
 const WRITES_BETWEEN = 150;
 
-testScenario(exactlyOnce(1_000), (plan) => ProcessCluster.start(plan));
+testScenario(exactlyOnce(1_000), (plan) => Cluster.start(withFaults(plan)));
 
 test('with default settings, writers see a killed leader as a pause and get no error', async () => {
   await using cluster = await startCluster({ nodes: 3 });

@@ -1,9 +1,10 @@
 import { afterAll } from 'vitest';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { containerCapabilities } from '../containers/support/capabilities.ts';
-import { ContainerCluster } from '../containers/support/cluster.ts';
+import { startInContainers } from '../containers/support/cluster.ts';
 import { processCapabilities } from '../support/faults/process-capabilities.ts';
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
 import { able } from '../support/faults/vocabulary.ts';
 import type { Capabilities } from '../support/faults/vocabulary.ts';
 import { publishMatrix } from '../support/scenarios/publish.ts';
@@ -16,8 +17,8 @@ import { ROWS } from './rows.ts';
 import type { ScenarioRow } from './rows.ts';
 
 const START: Readonly<Record<ClusterKind, StartCluster>> = {
-  processes: (plan) => ProcessCluster.start(plan),
-  containers: (plan) => ContainerCluster.start(plan),
+  processes: (plan) => Cluster.start(withFaults(plan)),
+  containers: startInContainers,
 };
 const CAPABILITIES: Readonly<Record<ClusterKind, Capabilities>> = {
   processes: processCapabilities(able, able),

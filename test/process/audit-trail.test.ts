@@ -15,7 +15,7 @@ import { planCluster } from '../support/cluster.ts';
 test('the trail names the callers that wrote, were refused or changed the members, and contains no values', async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node] = cluster.nodes;
-  const { folder, clientKeys } = cluster.local;
+  const { folder, clientKeys } = cluster.backend;
   if (node === undefined || clientKeys === null) expect.unreachable('there is a node with TLS');
   const fileAt = (name: string): string => path.join(folder, name);
   const token = newToken();

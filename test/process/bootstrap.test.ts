@@ -2,7 +2,7 @@ import { cp, rm } from 'node:fs/promises';
 
 import { expect, test } from 'vitest';
 
-import { startArgs } from '../../scripts/support/local-cluster.mjs';
+import { startArgs } from '../../scripts/harness/local-node.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { QuorateError } from '../../src/client/index.ts';
 import { caughtUp, stateOf } from '../support/agreement.ts';
@@ -71,7 +71,7 @@ test('a copy that runs beside its original is detected and reported, and no ackn
   await original.stop();
   await cp(original.dataDir, copy.dataDir, { recursive: true });
   await original.start();
-  copy.launch(startArgs(copy, 'copied', cluster.local.peers.replace(original.peer, copy.peer)));
+  copy.launch(startArgs(copy, 'copied', cluster.backend.peers.replace(original.peer, copy.peer)));
   await waitFor('the others say that two processes take turns', () =>
     others.some((node) => node.log.some((line) => line.includes('contested') && line.includes('WRONG_NODE')))
       ? true
@@ -102,7 +102,7 @@ test('two clusters with the same name do not mix', async () => {
   if (place === undefined) throw new Error('both clusters have the same node ids');
   await place.stop();
   const plan = { id: place.id, client: place.client, peer: place.peer, dataDir: stranger.dataDir };
-  stranger.launch(startArgs(plan, 'same', mine.local.peers));
+  stranger.launch(startArgs(plan, 'same', mine.backend.peers));
   await said(stranger, 'WRONG_CLUSTER');
   if (stranger.alive) await stranger.kill9();
 
@@ -118,7 +118,7 @@ test('a node with another cluster name gets WRONG_CLUSTER', async () => {
   const [node] = await cluster.followers();
   if (node === undefined) throw new Error('three nodes have two followers');
   await wipe(node);
-  node.launch(startArgs(node, 'wrong', cluster.local.peers));
+  node.launch(startArgs(node, 'wrong', cluster.backend.peers));
   await said(node, 'WRONG_CLUSTER');
   const db = await cluster.connect();
   expect((await db.get('before'))?.text()).toBe('wipe');
@@ -144,7 +144,7 @@ async function said(node: LocalNode, code: string): Promise<void> {
 }
 
 async function expectNoQuorum(cluster: Cluster, nodes: readonly LocalNode[]): Promise<void> {
-  const db = await cluster.connect({ timeoutMs: 2_000 }, nodes);
+  const db = await cluster.connect({ timeoutMs: 2_000, only: nodes });
   const refused = await db.put('during', 'x').catch((error: unknown) => error);
   expect(QuorateError.is(refused) ? refused.code : refused).toBe('NO_QUORUM');
 }

@@ -3,8 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import type { TestContext } from 'vitest';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { Build } from '../../scripts/planted/build.mjs';
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
 import { powerCutAfterLies } from '../support/scenarios/machines.ts';
 import { leaderDeaf, leaderIsolated } from '../support/scenarios/partitions.ts';
 import { runScenario } from '../support/scenarios/run-scenario.ts';
@@ -55,7 +56,7 @@ async function complaintsOf(
   { main, ...run }: RunOptions & { readonly main?: string },
 ): Promise<string> {
   const options = main === undefined ? {} : { main };
-  const start: StartCluster = (plan) => ProcessCluster.start({ ...plan, ...options });
+  const start: StartCluster = (plan) => Cluster.start(withFaults({ ...plan, ...options }));
   const report = await runScenario(scenario, start, { ...run, evidence: false });
   if (report.type === 'skipped') return context.skip(report.why);
   return report.complaints.join('\n');

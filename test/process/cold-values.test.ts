@@ -3,7 +3,7 @@ import path from 'node:path';
 import { connect } from 'quorate';
 import { expect, test } from 'vitest';
 
-import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 
 const KEYS = 2_000;
 const BUDGET_BYTES = 128 * 1_024;
@@ -13,11 +13,11 @@ const valueOf = (place: number): string => `value ${place} `.repeat(50);
 
 test('a node with little memory returns all values; if it loses its scratch file it ends, and a restart restores them', async () => {
   const args = ['--memory-budget-bytes', String(BUDGET_BYTES)];
-  const cluster = await LocalCluster.start({ nodes: 1, args });
+  const cluster = await Cluster.start({ nodes: 1, args });
   try {
     const node = cluster.node('n1');
     // The scratch file keeps this second name after its original one is removed.
-    const scratch = path.join(cluster.folder, 'scratch');
+    const scratch = path.join(cluster.backend.folder, 'scratch');
     await symlink(scratch, path.join(node.dataDir, 'quorate.scratch'));
     const db = await connect(cluster.endpoints, { timeoutMs: 60_000 });
     await Promise.all(Array.from({ length: KEYS }, (_, place) => db.put(keyOf(place), valueOf(place))));

@@ -117,7 +117,7 @@ test.for<readonly [string, boolean]>([
     const deletedAt = performance.now();
     if (restarts) {
       for (const node of cluster.nodes) await node.kill9();
-      await cluster.local.startAll();
+      await cluster.startAll();
     }
 
     const endpoints = `quorate://${cluster.nodes.map(({ client }) => client).join(',')}`;
@@ -184,7 +184,7 @@ test('without monitoring, disks fill up completely: the first failed write ends 
 
   for (const node of cluster.nodes) if (node.alive) await node.kill9();
   await disks.freeAll();
-  await cluster.local.startAll();
+  await cluster.startAll();
   expect(await lostPuts(db, load)).toEqual([]);
   expect(new Set((await caughtUp(cluster)).map(({ digest }) => digest)).size).toBe(1);
 });

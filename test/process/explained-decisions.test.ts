@@ -8,7 +8,7 @@ test('after the leader was killed, the logs contain the reason of the election a
   const old = await cluster.leader();
   const [follower] = await cluster.followers();
   if (follower === undefined) throw new Error('a cluster of three has followers');
-  const db = await cluster.connect({}, [follower]);
+  const db = await cluster.connect({ only: [follower] });
   await db.put('a', '1');
   await cluster.kill9(old);
   const next = await cluster.leader();

@@ -8,9 +8,9 @@ import { fileURLToPath } from 'node:url';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 
+import { startArgs } from '../../scripts/harness/local-node.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { Leftovers } from '../../scripts/support/leftovers.mjs';
-import { startArgs } from '../../scripts/support/local-cluster.mjs';
 import { buildMachineFaults } from '../../scripts/support/machine-faults.mjs';
 import { Machine } from '../support/faults/machine.ts';
 

@@ -26,7 +26,7 @@ test("a write is acknowledged without the leader's disk, and is not acknowledged
   await Promise.all(cluster.nodes.map((node) => node.kill9()));
   await rm(leader.dataDir, { recursive: true });
   await Promise.all(followers.map((node) => node.start()));
-  const db = await cluster.connect({}, followers);
+  const db = await cluster.connect({ only: followers });
   const found: string[] = [];
   for await (const entry of db.scan({ prefix: 'kept/' })) found.push(entry.key);
   expect(found.toSorted()).toEqual(names.toSorted());

@@ -5,7 +5,7 @@ import { startCluster } from '../support/cluster.ts';
 
 test('when members move with their data, the others find them without a restart', async () => {
   await using cluster = await startCluster();
-  const { local } = cluster;
+  const { backend } = cluster;
   const [n1, n2, n3] = cluster.nodes;
   if (n1 === undefined || n2 === undefined || n3 === undefined) expect.unreachable('there are three');
   const db = await cluster.connect();
@@ -21,15 +21,15 @@ test('when members move with their data, the others find them without a restart'
     return (await cluster.leader()) === n3 ? true : undefined;
   });
   await n2.stop();
-  await (await local.move('n2')).start();
+  await (await backend.move('n2')).start();
   await n3.stop();
-  await (await cluster.connect({}, [n1])).put('without', 'n3', { timeoutMs: 30_000 });
+  await (await cluster.connect({ only: [n1] })).put('without', 'n3', { timeoutMs: 30_000 });
 
   // Both other nodes connect to n3.
-  await (await local.move('n3')).start();
+  await (await backend.move('n3')).start();
   await waitFor('every node to know where the others live', async () => {
     const statuses = await Promise.all(cluster.nodes.map((node) => node.status()));
     const lists = statuses.map(({ members }) => members.map(({ id, peer }) => `${id}=${peer}`).join());
-    return lists.every((list) => list === local.peers) ? true : undefined;
+    return lists.every((list) => list === backend.peers) ? true : undefined;
   });
 });

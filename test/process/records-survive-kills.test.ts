@@ -32,9 +32,9 @@ test('five nodes keep every acknowledged record at its revision when two leaders
     inFlight: IN_FLIGHT,
     milestones: [0.3, 0.6].map((share) => killLeader(cluster, share, terms, { restart: false })),
   });
-  expect(cluster.local.alive).toHaveLength(3);
+  expect(cluster.alive).toHaveLength(3);
   expect(await differences(db, load)).toEqual([]);
-  await cluster.local.startAll();
+  await cluster.startAll();
   await verify(cluster, db, load, terms);
 });
 
@@ -81,7 +81,7 @@ async function verify(
 
   // A power cut: all nodes end without a graceful stop and restart with the data on their disks.
   await Promise.all(cluster.nodes.map((node) => node.kill9()));
-  await cluster.local.startAll();
+  await cluster.startAll();
   expect(await differences(db, load)).toEqual([]);
   const after = await commonState(cluster);
   // On a busy machine a leader can be lost meanwhile. The next leader stores a record of that failover, which is the

@@ -36,7 +36,7 @@ test.each(DAMAGES)(
     await damaged.start();
     const states = (await caughtUp(cluster)).map(stateOf);
     expect(new Set(states).size, states.join('\n')).toBe(1);
-    const own = await cluster.connect({}, [damaged]);
+    const own = await cluster.connect({ only: [damaged] });
     expect(await differences(own, load)).toEqual([]);
     expect(await readdir(damaged.dataDir)).not.toContain('lost');
 
@@ -133,7 +133,7 @@ test.each(COPIES)(
       (await older.status()).phase === 'serving' ? true : undefined,
     );
     expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
-    const own = await cluster.connect({}, [older]);
+    const own = await cluster.connect({ only: [older] });
     expect(await differences(own, load)).toEqual([]);
   },
 );

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 
 import { expect, test } from 'vitest';
 
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { MemoryLimit } from '../../scripts/bench/memory-limit.mjs';
-import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
 import { connect } from '../../src/client/index.ts';
 import { smallestMemoryFor } from '../../src/server/config/memory-shares.ts';
 
@@ -28,9 +28,9 @@ const EXIT_USAGE = 2;
 /** One node with limited memory, which includes the system's cache of its files. */
 class SmallNode implements AsyncDisposable {
   readonly #limit: MemoryLimit;
-  readonly cluster: LocalCluster;
+  readonly cluster: Cluster;
 
-  private constructor(limit: MemoryLimit, cluster: LocalCluster) {
+  private constructor(limit: MemoryLimit, cluster: Cluster) {
     this.#limit = limit;
     this.cluster = cluster;
   }
@@ -40,7 +40,7 @@ class SmallNode implements AsyncDisposable {
     const limit = await MemoryLimit.of(bytes / MIB).catch(({ message }: Error) => message);
     if (typeof limit === 'string') return limit;
     const args = ['--value-bytes-max', String(valueBytesMax)];
-    return new SmallNode(limit, await LocalCluster.plan({ nodes: 1, cgroup: limit.folder, args }));
+    return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.folder, args }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

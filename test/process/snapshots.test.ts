@@ -32,7 +32,7 @@ test('a node that was down while the others compacted their logs gets a snapshot
   await until('it says that a snapshot is installed', async () =>
     away.log.some((line) => line.includes('a snapshot was installed')),
   );
-  const own = await cluster.connect({}, [away]);
+  const own = await cluster.connect({ only: [away] });
   expect(await differences(own, load)).toEqual([]);
 });
 
@@ -45,7 +45,7 @@ test('after all nodes are killed at once, they start from their snapshots with e
     return statuses.every(({ logBaseIndex }) => logBaseIndex > 0);
   });
   await Promise.all(cluster.nodes.map((node) => node.kill9()));
-  await cluster.local.startAll();
+  await cluster.startAll();
   for (const node of cluster.nodes) expect((await node.status()).logBaseIndex).toBeGreaterThan(0);
   await caughtUp(cluster);
   expect(await differences(db, load)).toEqual([]);

@@ -28,9 +28,9 @@ function hostsOf(nodes: readonly LocalNode[]): readonly string[] {
 /** Prepares a cluster with a certificate for every node. Does not start any node. */
 async function secured(): Promise<Secured> {
   const cluster = await planCluster();
-  const { nodes, local } = cluster;
+  const { nodes, backend } = cluster;
   const authority = new TestAuthority(hostsOf(nodes));
-  const folderOf = ({ id }: { readonly id: string }): string => path.join(local.folder, 'certs', id);
+  const folderOf = ({ id }: { readonly id: string }): string => path.join(backend.folder, 'certs', id);
   for (const node of nodes) await writeKeys(folderOf(node), authority.keys(node.id));
   const tls = await writeKeys(folderOf({ id: 'client' }), authority.keys('client', 'client'));
   const url = cluster.endpoints.replace('quorate:', 'quorates:');
@@ -55,7 +55,7 @@ test('three nodes with TLS lose no write when their leader is killed, and accept
 test('a client and a node with revoked certificates are disconnected at once, and the others continue', async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
-  const folderOf = (id: string): string => path.join(cluster.local.folder, 'certs', id);
+  const folderOf = (id: string): string => path.join(cluster.backend.folder, 'certs', id);
   await writeKeys(folderOf('other'), authority.keys('other', 'client'));
   await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
   await using revoked = await connect(url, { tls });
@@ -84,7 +84,7 @@ test('a client and a node with revoked certificates are disconnected at once, an
 test('open connections are closed when their token is revoked or the CA of their certificate is replaced', async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
-  const { folder } = cluster.local;
+  const { folder } = cluster.backend;
   const tokens = path.join(folder, 'access-tokens');
   const accessToken = newToken();
   await writeFile(tokens, lineFor('ci', accessToken));
@@ -120,7 +120,7 @@ test('the result of an unknown write is available only to the caller that sent i
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
   const others = await writeKeys(
-    path.join(cluster.local.folder, 'certs', 'other'),
+    path.join(cluster.backend.folder, 'certs', 'other'),
     authority.keys('other', 'client'),
   );
   await Promise.all(cluster.nodes.map((node) => node.start(argsOf(node))));
@@ -147,7 +147,7 @@ test('no node accepts a node with a certificate of another CA, and the others lo
   if (one === undefined || two === undefined || three === undefined) expect.unreachable('there are three');
   const hosts = [three.client, three.peer].map((each) => each.replace(/:.*/u, ''));
   await writeKeys(
-    path.join(cluster.local.folder, 'certs', three.id),
+    path.join(cluster.backend.folder, 'certs', three.id),
     new TestAuthority(hosts).keys(three.id),
   );
   for (const node of cluster.nodes) node.launch(argsOf(node));

@@ -2,10 +2,11 @@ import { appendFile } from 'node:fs/promises';
 
 import { expect, test } from 'vitest';
 
-import { ContainerCluster } from '../containers/support/cluster.ts';
+import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { startInContainers } from '../containers/support/cluster.ts';
 import { containerCapabilities } from '../containers/support/capabilities.ts';
 import { processCapabilities } from '../support/faults/process-capabilities.ts';
-import { ProcessCluster } from '../support/faults/process-cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
 import { able } from '../support/faults/vocabulary.ts';
 import { reportLines } from '../support/scenarios/report-lines.ts';
 import { runScenario } from '../support/scenarios/run-scenario.ts';
@@ -30,11 +31,11 @@ interface Lane {
 const CLUSTERS = {
   processes: {
     capabilities: processCapabilities(able),
-    start: (plan) => ProcessCluster.start(plan),
+    start: (plan) => Cluster.start(withFaults(plan)),
   },
   containers: {
     capabilities: containerCapabilities(able),
-    start: (plan) => ContainerCluster.start({ ...plan, ownDisks: true }),
+    start: (plan) => startInContainers({ ...plan, ownDisks: true }),
   },
 } as const satisfies Record<
   Lane['cluster'],

@@ -31,7 +31,7 @@ export class ClusterOnDisks implements AsyncDisposable {
     const made = new ClusterOnDisks(await planCluster({ args }), disks, leftovers);
     try {
       for (const node of made.cluster.nodes) await symlink(made.diskOf(node).path, node.dataDir);
-      await made.cluster.local.startAll();
+      await made.cluster.startAll();
       return made;
     } catch (error) {
       await made[Symbol.asyncDispose]();

@@ -1,6 +1,6 @@
 /** Runs nodes in this process, so that a test can read their memory. Sockets, LevelDB and files are real. */
 import { expect } from 'vitest';
-import { LocalCluster } from '../../scripts/support/local-cluster.mjs';
+import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { resolveSettings, type RunningNode, startNode } from '../../src/server/index.ts';
 import { machineHost } from '../../src/server/node/machine-host.ts';
@@ -16,15 +16,15 @@ export async function until(what: string, holds: () => boolean | Promise<boolean
 }
 
 export class Nodes implements AsyncDisposable {
-  readonly plan: LocalCluster;
+  readonly plan: Cluster;
   readonly #running = new Map<string, RunningNode>();
 
-  constructor(plan: LocalCluster) {
+  constructor(plan: Cluster) {
     this.plan = plan;
   }
 
   static async start(): Promise<Nodes> {
-    const nodes = new Nodes(await LocalCluster.plan());
+    const nodes = new Nodes(await Cluster.plan());
     await Promise.all(nodes.plan.nodes.map(({ id }) => nodes.start(id)));
     return nodes;
   }
@@ -43,7 +43,7 @@ export class Nodes implements AsyncDisposable {
   async launch(id: string, hears: (message: string) => void = () => {}): Promise<RunningNode> {
     const planned = this.plan.nodes.find((each) => each.id === id) ?? expect.unreachable();
     const { dataDir: data, client, peer } = planned;
-    const { peers } = this.plan;
+    const { peers } = this.plan.backend;
     const flags = { id, data, client, peer, cluster: 'test', peers, snapshotLogBytes: '65536' };
     const say = (_facts: object, message: string): void => hears(message);
     const log = { error: say, warn: say, info: say, debug: say };

@@ -24,7 +24,6 @@ server.on('listening', () => {
   if (address === null || typeof address === 'string') throw new Error('no port');
   process.stdout.write(`ws://127.0.0.1:${address.port}\n`);
 });
-process.stdin.on('end', () => process.exit(0)).resume();
 
 /** @param {Buffer} data */
 async function copied(data) {

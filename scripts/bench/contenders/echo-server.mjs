@@ -1,4 +1,4 @@
-/** A ws server that sends each frame back. Prints its address, and ends when its standard input does. */
+/** A ws server that sends each frame back. Prints its address. */
 import { WebSocketServer } from 'ws';
 
 const server = new WebSocketServer({ host: '127.0.0.1', port: 0, perMessageDeflate: false });
@@ -10,4 +10,3 @@ server.on('listening', () => {
   if (address === null || typeof address === 'string') throw new Error('no port');
   process.stdout.write(`ws://127.0.0.1:${address.port}\n`);
 });
-process.stdin.on('end', () => process.exit(0)).resume();

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 
 import { buildGoProgram } from '../../support/go-programs.mjs';
 import { waitFor } from '../../support/wait-for.mjs';
-import { PeerCluster } from './peer-cluster.mjs';
+import { launchServers } from './servers.mjs';
 
 const SOURCE = fileURLToPath(new URL('../drivers/etcd-load.go', import.meta.url));
 const READY_MS = 30_000;
@@ -20,23 +20,20 @@ export async function etcdGenerator() {
 
 /** @param {number} nodes @returns {Promise<import('./list.mjs').Instance>} */
 export async function startEtcd(nodes) {
-  const cluster = await PeerCluster.launch(
-    { servers: nodes, portsEach: 2 },
-    ({ id, dataDir, ports }, all) => {
-      const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
-      const flags = {
-        name: id,
-        'data-dir': dataDir,
-        'listen-client-urls': client,
-        'advertise-client-urls': client,
-        'listen-peer-urls': peer,
-        'initial-advertise-peer-urls': peer,
-        'initial-cluster': all.map((each) => `${each.id}=http://127.0.0.1:${each.ports[1]}`).join(','),
-        'log-level': 'error',
-      };
-      return { command: 'etcd', args: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`) };
-    },
-  );
+  const cluster = await launchServers({ servers: nodes, portsEach: 2 }, ({ id, dataDir, ports }, all) => {
+    const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
+    const flags = {
+      name: id,
+      'data-dir': dataDir,
+      'listen-client-urls': client,
+      'advertise-client-urls': client,
+      'listen-peer-urls': peer,
+      'initial-advertise-peer-urls': peer,
+      'initial-cluster': all.map((each) => `${each.id}=http://127.0.0.1:${each.ports[1]}`).join(','),
+      'log-level': 'error',
+    };
+    return { program: 'etcd', args: Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`) };
+  });
   await cluster.whenReady(() => leaderOf(cluster));
   return {
     servers: cluster.servers,
@@ -55,7 +52,7 @@ export async function startEtcd(nodes) {
   };
 }
 
-/** @param {PeerCluster} cluster */
+/** @param {import('./servers.mjs').Servers} cluster */
 async function leaderOf(cluster) {
   return await waitFor(
     'a leader of etcd',

@@ -2,54 +2,48 @@
  * Lower bounds for the measured times: one WebSocket round trip, one synced put into LevelDB, and both together on
  * three nodes.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+
+import { ProcessGroup } from '../../harness/process-group.mjs';
+import { SupervisedProcess } from '../../harness/supervised-process.mjs';
 
 const ECHO_SERVER = fileURLToPath(new URL('echo-server.mjs', import.meta.url));
 const COPYING_SERVER = fileURLToPath(new URL('copying-server.mjs', import.meta.url));
 
 /** @returns {Promise<import('./list.mjs').Instance>} */
 export async function startEcho() {
-  return instanceOf([await begin('echo', ECHO_SERVER)]);
+  const group = await ProcessGroup.create();
+  return instanceOf(group, [await begin(group, 'echo', [ECHO_SERVER])]);
 }
 
 /** @returns {Promise<import('./list.mjs').Instance>} */
 export async function startCopies() {
-  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-bench-'));
+  const group = await ProcessGroup.create();
   const copying = (/** @type {string} */ id, /** @type {string[]} */ ...followers) =>
-    begin(id, COPYING_SERVER, path.join(folder, id), ...followers);
+    begin(group, id, [COPYING_SERVER, path.join(group.folder, id), ...followers]);
   const followers = [await copying('n2'), await copying('n3')];
   const leader = await copying('n1', ...followers.map(({ address }) => address));
-  return instanceOf([leader, ...followers], () => rm(folder, { recursive: true, force: true }));
+  return instanceOf(group, [leader, ...followers]);
 }
 
-/** @param {string} id @param {string} script @param {string[]} args */
-async function begin(id, script, ...args) {
-  const child = spawn(process.execPath, [script, ...args], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const exit = once(child, 'exit');
-  const [address] = await once(createInterface({ input: child.stdout }), 'line');
-  const end = async () => {
-    child.stdin.end();
-    await exit;
-  };
-  return {
-    server: { id, pid: Number(child.pid), dataDir: '', ...unstoppable },
-    address: String(address),
-    end,
-  };
+/** Starts a script that prints its address. @param {ProcessGroup} group @param {string} id @param {string[]} args */
+async function begin(group, id, args) {
+  const server = new SupervisedProcess(id, group);
+  let address = '';
+  server.spawn({ program: process.execPath, args }, (line) => (address ||= line));
+  await server.untilReady(() => address !== '');
+  return { server: { id, pid: server.pid, dataDir: '', ...unstoppable }, address };
 }
 
 /**
  * The first server is the leader.
- * @param {readonly Awaited<ReturnType<typeof begin>>[]} begun @param {() => Promise<void>} cleanUp
+ * @param {ProcessGroup} group @param {readonly Awaited<ReturnType<typeof begin>>[]} begun
  * @returns {import('./list.mjs').Instance}
  */
-function instanceOf(begun, cleanUp = () => Promise.resolve()) {
+function instanceOf(group, begun) {
   const [first] = begun;
   if (first === undefined) throw new Error('there is no leader');
   return {
@@ -57,10 +51,7 @@ function instanceOf(begun, cleanUp = () => Promise.resolve()) {
     leader: async () => first.server,
     addressOf: () => first.address,
     holds: async () => false,
-    async stop() {
-      for (const { end } of begun) await end();
-      await cleanUp();
-    },
+    stop: () => group.close(),
   };
 }
 

@@ -4,7 +4,7 @@
  */
 import { waitFor } from '../../support/wait-for.mjs';
 import { BUCKET, openOne } from '../drivers/nats.mjs';
-import { PeerCluster } from './peer-cluster.mjs';
+import { launchServers } from './servers.mjs';
 
 const READY_MS = 30_000;
 const STREAM = `KV_${BUCKET}`;
@@ -22,7 +22,7 @@ const SETTINGS = {
 
 /** @returns {Promise<import('./list.mjs').Instance>} */
 export async function startNats() {
-  const cluster = await PeerCluster.launch({ servers: 3, portsEach: 3 }, ({ id, dataDir, ports }, all) => {
+  const cluster = await launchServers({ servers: 3, portsEach: 3 }, ({ id, dataDir, ports }, all) => {
     const routes = all.map((each) => `nats://127.0.0.1:${each.ports[1]}`);
     const flags = {
       name: id,
@@ -35,7 +35,7 @@ export async function startNats() {
       routes: routes.join(','),
     };
     return {
-      command: '/usr/sbin/nats-server',
+      program: '/usr/sbin/nats-server',
       args: ['--jetstream', ...Object.entries(flags).flatMap(([k, v]) => [`--${k}`, v])],
     };
   });
@@ -55,7 +55,7 @@ export async function startNats() {
   };
 }
 
-/** The leader of the bucket's stream. @param {PeerCluster} cluster */
+/** The leader of the bucket's stream. @param {import('./servers.mjs').Servers} cluster */
 async function leaderOf(cluster) {
   return await waitFor(
     'a leader of the bucket',
@@ -67,7 +67,7 @@ async function leaderOf(cluster) {
   );
 }
 
-/** @param {PeerCluster} cluster @param {string} what @param {unknown} body @returns {Promise<{ cluster?: { leader?: string } }>} */
+/** @param {import('./servers.mjs').Servers} cluster @param {string} what @param {unknown} body @returns {Promise<{ cluster?: { leader?: string } }>} */
 async function ask(cluster, what, body) {
   const [port] = cluster.servers.find((server) => server.alive)?.ports ?? [];
   const driver = await openOne([`127.0.0.1:${port}`]);

@@ -1,4 +1,4 @@
-import { LocalCluster } from '../../support/local-cluster.mjs';
+import { Cluster } from '../../harness/cluster.mjs';
 
 /**
  * @typedef {import('./list.mjs').Instance & {
@@ -16,10 +16,10 @@ const MALLOC = [
 
 /**
  * Uses the default settings of `quorate start`. README.md lists the options of the process.
- * @param {Pick<import('../../support/local-cluster.mjs').ClusterOptions, 'nodes' | 'env' | 'main'>} [options]
+ * @param {Pick<import('../../harness/processes.mjs').ProcessOptions, 'nodes' | 'env' | 'main'>} [options]
  */
 export async function startQuorate({ nodes = 3, env = {}, main } = {}) {
-  const cluster = await LocalCluster.start({
+  const cluster = await Cluster.start({
     name: 'bench',
     nodes,
     args: ['--log-level', 'warn'],

@@ -4,11 +4,11 @@
  */
 import { waitFor } from '../../support/wait-for.mjs';
 import { open } from '../drivers/redis.mjs';
-import { PeerCluster } from './peer-cluster.mjs';
+import { launchServers } from './servers.mjs';
 
 /** @returns {Promise<import('./list.mjs').Instance>} */
 export async function startRedis() {
-  const cluster = await PeerCluster.launch({ servers: 1, portsEach: 1 }, ({ dataDir, ports }) => {
+  const cluster = await launchServers({ servers: 1, portsEach: 1 }, ({ dataDir, ports }) => {
     const flags = {
       port: String(ports[0]),
       bind: '127.0.0.1',
@@ -17,7 +17,7 @@ export async function startRedis() {
       appendfsync: 'always',
       save: '',
     };
-    return { command: 'redis-server', args: Object.entries(flags).flatMap(([k, v]) => [`--${k}`, v]) };
+    return { program: 'redis-server', args: Object.entries(flags).flatMap(([k, v]) => [`--${k}`, v]) };
   });
   const [server] = cluster.servers;
   if (server === undefined) throw new Error('no server');

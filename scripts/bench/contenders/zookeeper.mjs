@@ -6,35 +6,32 @@ import { text } from 'node:stream/consumers';
 
 import { waitFor } from '../../support/wait-for.mjs';
 import { openOne } from '../drivers/zookeeper.mjs';
-import { PeerCluster } from './peer-cluster.mjs';
+import { launchServers } from './servers.mjs';
 
 const READY_MS = 60_000;
 const JAR = '/usr/share/java/zookeeper.jar';
 
 /** @returns {Promise<import('./list.mjs').Instance>} */
 export async function startZookeeper() {
-  const cluster = await PeerCluster.launch(
-    { servers: 3, portsEach: 3 },
-    async ({ id, dataDir, ports }, all) => {
-      const settings = [
-        'tickTime=2000',
-        'initLimit=10',
-        'syncLimit=5',
-        `dataDir=${dataDir}`,
-        'clientPortAddress=127.0.0.1',
-        `clientPort=${ports[0]}`,
-        'admin.enableServer=false',
-        ...all.map((each, index) => `server.${index + 1}=127.0.0.1:${each.ports[1]}:${each.ports[2]}`),
-      ];
-      const file = path.join(dataDir, 'zoo.cfg');
-      await writeFile(file, `${settings.join('\n')}\n`);
-      await writeFile(path.join(dataDir, 'myid'), `${all.findIndex((each) => each.id === id) + 1}\n`);
-      return {
-        command: 'java',
-        args: ['-cp', JAR, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', file],
-      };
-    },
-  );
+  const cluster = await launchServers({ servers: 3, portsEach: 3 }, async ({ id, dataDir, ports }, all) => {
+    const settings = [
+      'tickTime=2000',
+      'initLimit=10',
+      'syncLimit=5',
+      `dataDir=${dataDir}`,
+      'clientPortAddress=127.0.0.1',
+      `clientPort=${ports[0]}`,
+      'admin.enableServer=false',
+      ...all.map((each, index) => `server.${index + 1}=127.0.0.1:${each.ports[1]}:${each.ports[2]}`),
+    ];
+    const file = path.join(dataDir, 'zoo.cfg');
+    await writeFile(file, `${settings.join('\n')}\n`);
+    await writeFile(path.join(dataDir, 'myid'), `${all.findIndex((each) => each.id === id) + 1}\n`);
+    return {
+      program: 'java',
+      args: ['-cp', JAR, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', file],
+    };
+  });
   const addressOf = (/** @type {{ id: string }} */ server) => `127.0.0.1:${cluster.server(server).ports[0]}`;
   const leader = () =>
     waitFor(

@@ -4,7 +4,6 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { Machine } from '../../support/faults/machine.ts';
-import type { SyncOrder } from '../../support/faults/machine.ts';
 import { Disk } from './disk.ts';
 import { nodeCommand } from './node-command.ts';
 import { NodeContainer } from './node-container.ts';
@@ -42,9 +41,8 @@ export class ContainerHost {
   readonly pod: Pod;
   readonly node: NodeContainer;
   readonly #disk: Disk;
-  readonly #machine: Machine | null;
+  readonly machine: Machine | null;
   readonly #busyFile: string;
-  #clockAheadMs = 0;
 
   private constructor(plan: HostPlan, parts: HostParts) {
     this.id = plan.id;
@@ -52,7 +50,7 @@ export class ContainerHost {
     this.pod = plan.pod;
     this.node = parts.node;
     this.#disk = parts.disk;
-    this.#machine = parts.machine;
+    this.machine = parts.machine;
     this.#busyFile = parts.busyFile;
   }
 
@@ -82,36 +80,10 @@ export class ContainerHost {
     return await this.#disk.copy();
   }
 
-  clockJump(ms: number): void {
-    this.#clockAheadMs += ms;
-    this.#breakable().setClockAhead(this.#clockAheadMs);
-    this.node.wasHarmed();
-  }
-
-  clockDrift(percent: number): void {
-    this.#breakable().setClockFaster(percent);
-    this.node.wasHarmed();
-  }
-
-  setSync(order: SyncOrder): void {
-    this.#breakable().setSync(order);
-    this.node.wasHarmed();
-  }
-
-  crashAtSync(nth: number, when: 'before' | 'after'): void {
-    this.#breakable().setCrash(nth, when);
-    this.node.wasHarmed();
-  }
-
   /** Sends the signal for busy-loop.mjs. */
   async busyLoop(ms: number): Promise<void> {
     await writeFile(this.#busyFile, String(ms));
     await this.node.signal('SIGUSR2');
-    this.node.wasHarmed();
-  }
-
-  stallSync(ms: number): void {
-    this.#breakable().setStall(ms);
     this.node.wasHarmed();
   }
 
@@ -136,17 +108,12 @@ export class ContainerHost {
   async heal(): Promise<void> {
     await this.node.resume();
     await this.#disk.free();
-    this.#clockAheadMs = 0;
-    this.#machine?.setClockAhead(0);
-    this.#machine?.setClockFaster(0);
-    this.#machine?.setSync('works');
-    this.#machine?.setStall(0);
-    this.#machine?.clearCrash();
+    this.machine?.heal();
   }
 
   #breakable(): Machine {
-    if (this.#machine === null) throw new Error(`the machine of ${this.id} cannot be made to fail here`);
-    return this.#machine;
+    if (this.machine === null) throw new Error(`the machine of ${this.id} cannot be made to fail here`);
+    return this.machine;
   }
 }
 

@@ -1,4 +1,4 @@
-import { startArgs } from '../../../scripts/support/local-cluster.mjs';
+import { startArgs } from '../../../scripts/harness/local-node.mjs';
 
 export const CLIENT_PORT = 7400;
 export const PEER_PORT = 7401;

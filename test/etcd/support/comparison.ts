@@ -1,5 +1,5 @@
 /** Asks etcd and Quorate the same, and collects the differences between their answers. */
-import { LocalCluster } from '../../../scripts/support/local-cluster.mjs';
+import { Cluster } from '../../../scripts/harness/cluster.mjs';
 import type { Draft } from '../../../src/etcd/protobuf/message.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import type { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
@@ -28,10 +28,10 @@ export class Comparison implements AsyncDisposable {
   /** The number of questions so far. */
   asked = 0;
   readonly #etcd: EtcdProcess;
-  readonly #cluster: LocalCluster;
+  readonly #cluster: Cluster;
   readonly #servers: readonly Server[];
 
-  private constructor(etcd: EtcdProcess, cluster: LocalCluster) {
+  private constructor(etcd: EtcdProcess, cluster: Cluster) {
     this.#etcd = etcd;
     this.#cluster = cluster;
     const addresses = [etcd.client, cluster.nodes[0]?.client ?? ''];
@@ -41,7 +41,7 @@ export class Comparison implements AsyncDisposable {
   /** Quorate has one node, because several keep records of their failovers among the keys. */
   static async start(): Promise<Comparison> {
     requirePrograms();
-    const [etcd, cluster] = await Promise.all([EtcdProcess.start(), LocalCluster.start({ nodes: 1 })]);
+    const [etcd, cluster] = await Promise.all([EtcdProcess.start(), Cluster.start({ nodes: 1 })]);
     return new Comparison(etcd, cluster);
   }
 

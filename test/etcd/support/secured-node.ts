@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 
 import { expect } from 'vitest';
 
-import { LocalCluster } from '../../../scripts/support/local-cluster.mjs';
+import { Cluster } from '../../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
 import { lineFor } from '../../../src/server/access/tokens.ts';
 
@@ -82,7 +82,7 @@ export function tokenOf(holder: Holder): string {
  * machine as a proxy.
  */
 export class SecuredNode implements AsyncDisposable {
-  readonly #cluster: LocalCluster;
+  readonly #cluster: Cluster;
   readonly #ca: Buffer;
   readonly #sessions: ClientHttp2Session[] = [];
   /** The requests of the proxy share one connection. */
@@ -90,14 +90,14 @@ export class SecuredNode implements AsyncDisposable {
   /** The number of records that `trailUntil` has returned. */
   #seen = 0;
 
-  private constructor(cluster: LocalCluster, ca: Buffer) {
+  private constructor(cluster: Cluster, ca: Buffer) {
     this.#cluster = cluster;
     this.#ca = ca;
   }
 
   static async start(rules: string): Promise<SecuredNode> {
-    const cluster = await LocalCluster.plan({ nodes: 1, tls: true });
-    const ca = await readFile(path.join(cluster.clientKeys ?? '', 'ca.crt'));
+    const cluster = await Cluster.plan({ nodes: 1, tls: true });
+    const ca = await readFile(path.join(cluster.backend.clientKeys ?? '', 'ca.crt'));
     const secured = new SecuredNode(cluster, ca);
     try {
       await secured.#start(rules);
@@ -118,7 +118,7 @@ export class SecuredNode implements AsyncDisposable {
   }
 
   #fileOf(name: string): string {
-    return path.join(this.#cluster.folder, name);
+    return path.join(this.#cluster.backend.folder, name);
   }
 
   async #replace(name: string, content: string): Promise<void> {

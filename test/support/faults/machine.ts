@@ -28,6 +28,7 @@ export class Machine {
   readonly #page: string;
   readonly #ledger: string;
   readonly #orders = Buffer.alloc(PAGE_BYTES);
+  #clockAheadMs = 0;
 
   constructor(library: string, folder: string, name: string) {
     this.#library = library;
@@ -45,8 +46,10 @@ export class Machine {
     };
   }
 
-  setClockAhead(ms: number): void {
-    this.#orders.writeBigInt64LE(BigInt(ms) * NANOSECONDS, 0);
+  /** Changes the wall clock by this amount, in addition to earlier jumps. */
+  jumpClock(ms: number): void {
+    this.#clockAheadMs += ms;
+    this.#orders.writeBigInt64LE(BigInt(this.#clockAheadMs) * NANOSECONDS, 0);
     this.#write();
   }
 
@@ -79,6 +82,13 @@ export class Machine {
   /** For the next start of the process. */
   clearCrash(): void {
     this.#orders.writeInt32LE(0, DIES_AT_OFFSET);
+    this.#write();
+  }
+
+  /** Ends all faults of the clock and of syncs. */
+  heal(): void {
+    this.#clockAheadMs = 0;
+    this.#orders.fill(0);
     this.#write();
   }
 

@@ -4,7 +4,7 @@
  * (src/transport/peers/handshake.ts), but a node that asks for its place connects to all others
  * (src/transport/peers/place-seeker.ts).
  */
-import { HOLD, Lane, PASS } from './lane.ts';
+import { DROP, HOLD, Lane, PASS } from './lane.ts';
 import type { Condition } from './lane.ts';
 import { LinkProxy } from './link-proxy.ts';
 import type { FaultNode, FlapTimes, Link, LinkProof } from './vocabulary.ts';
@@ -69,6 +69,22 @@ export class PeerNetwork {
       this.lane(node.id, id).become(HOLD);
       this.lane(id, node.id).become(HOLD);
     }
+  }
+
+  deafen(listener: FaultNode, to: FaultNode): void {
+    this.lane(to.id, listener.id).become(HOLD);
+  }
+
+  delay(link: Link, ms: number, jitterMs: number): void {
+    this.set(link, { kind: 'delay', ms, jitterMs });
+  }
+
+  halfOpen(link: Link): void {
+    this.set(link, DROP);
+  }
+
+  loseReplies(node: FaultNode): void {
+    this.lane(node.id, CLIENTS).become(DROP);
   }
 
   flap(link: Link, { downMs, upMs }: FlapTimes): void {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
 import { FIRST_KEY, LAST_KEY } from '../../../src/storage/log/keys.ts';
 import { LOCAL_DISK } from '../../../src/storage/disk/local-disk.ts';
-import type { TroubledProcess } from '../faults/troubled-process.ts';
+import type { LocalNode } from '../cluster.ts';
 import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
@@ -89,7 +89,7 @@ export const directoryDeleted: Scenario = {
   async play(stage) {
     const cluster = processesOf(stage);
     const [follower] = stage.some((await stage.roles()).followers, 1);
-    const node = cluster.process(follower);
+    const node = cluster.node(follower.id);
     await cluster.wipe(follower);
     stage.proveHarm(1);
     const sinceMs = stage.now;
@@ -107,7 +107,7 @@ export const olderCopy: Scenario = {
   async play(stage) {
     const cluster = processesOf(stage);
     const [follower] = stage.some((await stage.roles()).followers, 1);
-    const node = cluster.process(follower);
+    const node = cluster.node(follower.id);
     const copy = `${node.dataDir}.copy`;
     await cluster.stop(follower);
     await cp(node.dataDir, copy, { recursive: true });
@@ -170,7 +170,7 @@ export const compactionUnderReads: Scenario = {
 
 interface Harm {
   /** @default the first one */
-  readonly follower?: TroubledProcess;
+  readonly follower?: LocalNode;
   readonly harm: (dataDir: string) => Promise<void>;
   /** A text that the node logs when it starts. */
   readonly says?: string;
@@ -179,7 +179,7 @@ interface Harm {
 /** Kills the node, damages its files and starts it again. It must recover by itself, without delaying the clients. */
 async function harmed(stage: Stage, { follower, harm, says: sentence }: Harm): Promise<void> {
   const [first] = stage.some((await stage.roles()).followers, 1);
-  const node = follower ?? processesOf(stage).process(first);
+  const node = follower ?? processesOf(stage).node(first.id);
   const sinceMs = stage.now;
   await node.kill9();
   await harm(node.dataDir);
@@ -193,9 +193,9 @@ async function harmed(stage: Stage, { follower, harm, says: sentence }: Harm): P
 }
 
 /** Returns a follower that has two snapshots and takes more. */
-async function snapshotting(stage: Stage): Promise<TroubledProcess> {
+async function snapshotting(stage: Stage): Promise<LocalNode> {
   const [first] = stage.some((await stage.roles()).followers, 1);
-  const node = processesOf(stage).process(first);
+  const node = processesOf(stage).node(first.id);
   await node.kill9();
   await node.startWith(SNAPSHOTS_OFTEN);
   await waitFor(
@@ -206,7 +206,7 @@ async function snapshotting(stage: Stage): Promise<TroubledProcess> {
   return node;
 }
 
-function says({ log }: TroubledProcess, sentence: string): boolean {
+function says({ log }: LocalNode, sentence: string): boolean {
   return log.some((line) => line.includes(sentence));
 }
 

@@ -1,10 +1,10 @@
 /** Rows 59, 60 and 62: clients that exceed the limits, connections that send invalid data, and all faults at once. */
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { ProcessCluster } from '../faults/process-cluster.ts';
 import { link } from '../faults/vocabulary.ts';
 import { ATTACKS } from '../hostile.ts';
 import { MIB, residentBytes } from './memory.ts';
+import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -48,10 +48,9 @@ export const nonsense: Scenario = {
   needs: [],
   operationsMin: 60,
   async play(stage) {
-    const cluster = stage.cluster;
-    if (!(cluster instanceof ProcessCluster)) throw new Error('needs the ports behind the proxies');
+    const cluster = processesOf(stage);
     const { leader } = await stage.roles();
-    const { addresses, pid } = cluster.process(leader);
+    const { addresses, pid } = cluster.node(leader.id);
     const bytesBefore = await residentBytes(pid);
     const sinceMs = stage.now;
     const ports = [

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 
 import { readTlsFolder } from '../../../src/client/tls-folder.ts';
-import { ProcessCluster } from '../faults/process-cluster.ts';
+import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -45,10 +45,9 @@ export const lorises: Scenario = {
   operationsMin: 60,
   secured: true,
   async play(stage) {
-    const { cluster } = stage;
-    if (!(cluster instanceof ProcessCluster)) throw new Error('needs the ports behind the proxies');
+    const cluster = processesOf(stage);
     const { leader } = await stage.roles();
-    const { addresses } = cluster.process(leader);
+    const { addresses } = cluster.node(leader.id);
     const sinceMs = stage.now;
     const stays = [addresses.client, addresses.peer].flatMap((address) =>
       KINDS.flatMap((kind) =>

@@ -1,13 +1,14 @@
 /** Rows 55 and 56: one client that watches without reading, and ten thousand that read. */
+import type { LocalNode } from '../cluster.ts';
 import { percentile } from '../../../scripts/support/figures.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
-import { ProcessCluster } from '../faults/process-cluster.ts';
 import type { FaultNode } from '../faults/vocabulary.ts';
 import { Crowd } from '../watch-audit/crowd.ts';
 import { DeafClient } from '../watch-audit/deaf-client.ts';
 import { MIB, residentBytes } from './memory.ts';
 import { isAcknowledgedWrite } from './recorder.ts';
 import type { Recorded } from './recorder.ts';
+import { processesOf } from './operators.ts';
 import { E_MS } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -151,9 +152,8 @@ function hearingMs(
   });
 }
 
-function processOf({ cluster }: Stage, node: FaultNode): ReturnType<ProcessCluster['process']> {
-  if (!(cluster instanceof ProcessCluster)) throw new Error('needs the processes themselves');
-  return cluster.process(node);
+function processOf(stage: Stage, node: FaultNode): LocalNode {
+  return processesOf(stage).node(node.id);
 }
 
 /** In MiB. */

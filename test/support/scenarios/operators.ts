@@ -6,8 +6,9 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { Cluster } from '../../../scripts/harness/cluster.mjs';
+import { Processes } from '../../../scripts/harness/processes.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
-import { ProcessCluster } from '../faults/process-cluster.ts';
 import type { FaultNode } from '../faults/vocabulary.ts';
 import type { Scenario } from './scenario.ts';
 import type { Stage } from './stage.ts';
@@ -25,7 +26,7 @@ export const directoryTwice: Scenario = {
     const cluster = processesOf(stage);
     const { leader } = await stage.roles();
     const sinceMs = stage.now;
-    const second = await cluster.launchBeside(leader, { data: cluster.process(leader).dataDir });
+    const second = await cluster.backend.launchBeside(leader, { data: cluster.node(leader.id).dataDir });
     const { code } = await second.exit;
     stage.measureMs('it ended after', stage.now - sinceMs, { atMost: REFUSED_WITHIN_MS });
     stage.prove('it said DATA_LOCKED', () => second.log.some((line) => line.includes('DATA_LOCKED')));
@@ -50,9 +51,9 @@ export const nodeTwice: Scenario = {
     const folder = await mkdtemp(path.join(tmpdir(), 'quorate-copy-'));
     try {
       await cluster.stop(original);
-      await cp(cluster.process(original).dataDir, folder, { recursive: true });
+      await cp(cluster.node(original.id).dataDir, folder, { recursive: true });
       await cluster.restart(original);
-      const copy = await cluster.launchBeside(original, { data: folder });
+      const copy = await cluster.backend.launchBeside(original, { data: folder });
       await untilSaid(cluster, others, 'WRONG_NODE');
       stage.prove('a copy ran', () => copy.log.length > 1);
       if (copy.alive) await copy.kill9();
@@ -76,7 +77,7 @@ export const wrongCluster: Scenario = {
     const [follower] = stage.some(followers, 1);
     await cluster.stop(follower);
     const sinceMs = stage.now;
-    const stranger = await cluster.launchBeside(follower, { cluster: 'another', inPlace: true });
+    const stranger = await cluster.backend.launchBeside(follower, { cluster: 'another', inPlace: true });
     await untilSaid(cluster, [follower], 'WRONG_CLUSTER', stranger.log);
     stage.prove('it was refused', () => stranger.log.some((line) => line.includes('WRONG_CLUSTER')));
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });
@@ -98,7 +99,7 @@ export const settingsDiffer: Scenario = {
     const { leader, followers } = await stage.roles();
     const [follower] = stage.some(followers, 1);
     await cluster.stop(follower);
-    await cluster.process(follower).startWith(['--election-timeout-max-ms', '700']);
+    await cluster.node(follower.id).startWith(['--election-timeout-max-ms', '700']);
     await waitFor('the leader names the setting', async () => {
       const { settingsDiffer: named } = await cluster.status(leader);
       return named.some((each) => each.includes('electionTimeoutMaxMs')) ? true : undefined;
@@ -111,13 +112,13 @@ export const settingsDiffer: Scenario = {
   },
 };
 
-export function processesOf({ cluster }: Stage): ProcessCluster {
-  if (cluster instanceof ProcessCluster) return cluster;
-  throw new Error('only processes can be started beside each other');
+export function processesOf({ cluster }: Stage): Cluster {
+  if (cluster instanceof Cluster && cluster.backend instanceof Processes) return cluster;
+  throw new Error('this scenario needs a cluster of processes');
 }
 
 async function untilSaid(
-  cluster: ProcessCluster,
+  cluster: Cluster,
   nodes: readonly FaultNode[],
   code: string,
   also: readonly string[] = [],

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-import { LocalCluster } from '../../../scripts/support/local-cluster.mjs';
+import { Cluster } from '../../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
 import { connect } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
@@ -28,9 +28,11 @@ export const wrongState: Scenario = {
   operationsMin: 60,
   async play(stage) {
     const [follower] = stage.some((await stage.roles()).followers, 1);
-    const node = processesOf(stage).process(follower);
+    const node = processesOf(stage).node(follower.id);
     const sinceMs = stage.now;
-    node.spoilState();
+    // The signal for wrong-state.mjs.
+    node.signal('SIGPWR');
+    node.wasHarmed();
     stage.proveHarm(1);
     await waitFor('it notices', () => node.log.find((line) => line.includes(NOTICED)));
     stage.measureMs('it noticed after', stage.now - sinceMs, { atMost: 5_000 });
@@ -94,10 +96,10 @@ async function inNewCluster(
   const output = path.join(folder, 'data');
   const endpoints = `quorate://${stage.cluster.nodes.map(({ client }) => client).join(',')}`;
   const dataDirs = stage.cluster.nodes.map(({ id }) => path.join(output, id));
-  const cluster = await LocalCluster.plan({ name: 'restored', dataDirs });
+  const cluster = await Cluster.plan({ name: 'restored', dataDirs });
   try {
     await quorate('snapshot', 'save', file, '--endpoints', endpoints);
-    const { name, peers } = cluster;
+    const { name, peers } = cluster.backend;
     await quorate('snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--output', output);
     await cluster.startAll();
     await using db = await connect(cluster.endpoints);

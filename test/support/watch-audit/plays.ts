@@ -83,7 +83,7 @@ export async function snapshotInstalled(cluster: Cluster): Promise<Outcome> {
   const [node] = await cluster.followers();
   if (node === undefined) throw new Error('there are followers');
   const db = await cluster.connect();
-  const own = await cluster.connect({ discover: false }, [node]);
+  const own = await cluster.connect({ discover: false, only: [node] });
   const watches = [
     ...followers(db, 2),
     new Follower(own, `who knows ${node.id} alone`, { prefix: '', from: 2 }),
@@ -115,7 +115,7 @@ export async function snapshotInstalled(cluster: Cluster): Promise<Outcome> {
 export async function crowded(cluster: Cluster, connections: number, watchesEach: number): Promise<Outcome> {
   const [node] = await cluster.followers();
   if (node === undefined) throw new Error('there are followers');
-  const db = await cluster.connect({ discover: false }, [node]);
+  const db = await cluster.connect({ discover: false, only: [node] });
   const before = await residentBytes(node.pid);
   const from = (await db.put('first', '')).revision + 1;
   const beside = new Follower(db, 'who watches all', { prefix: '', from });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
-import { bridged, inChain, inRing, partitioned } from '../../support/faults/shapes.ts';
-import type { Hears } from '../../support/faults/shapes.ts';
+import { bridged, inChain, inRing, partitioned } from '../../../scripts/harness/shapes.mjs';
+import type { Hears } from '../../../scripts/harness/shapes.mjs';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 

@@ -1,19 +1,20 @@
 /**
  * Computes which nodes receive each other's messages, for the faults that affect the whole network. Pure functions for
- * both kinds of clusters.
+ * both back ends.
  */
 
-export type Hears = (to: string, from: string) => boolean;
+/**
+ * @typedef {(to: string, from: string) => boolean} Hears
+ * @typedef {readonly string[]} Ids
+ */
 
-type Ids = readonly string[];
-
-/** Groups may overlap. Nodes that share a group are connected. */
-export function partitioned(groups: readonly Ids[]): Hears {
+/** Groups may overlap. Nodes that share a group are connected. @param {readonly Ids[]} groups @returns {Hears} */
+export function partitioned(groups) {
   return (to, from) => groups.some((group) => group.includes(to) && group.includes(from));
 }
 
-/** Two halves of the other nodes, and one node that is connected with all of them. */
-export function bridged(ids: Ids, bridge: string): Hears {
+/** Two halves of the other nodes, and one node that is connected with all of them. @param {Ids} ids @param {string} bridge */
+export function bridged(ids, bridge) {
   const others = ids.filter((id) => id !== bridge);
   const half = Math.floor(others.length / 2);
   return partitioned([
@@ -22,7 +23,8 @@ export function bridged(ids: Ids, bridge: string): Hears {
   ]);
 }
 
-export function inRing(ids: Ids): Hears {
+/** @param {Ids} ids @returns {Hears} */
+export function inRing(ids) {
   if (ids.length < 4) throw new Error(`a ring of ${ids.length} is no fault: everybody hears everybody`);
   return (to, from) => {
     const apart = Math.abs(ids.indexOf(to) - ids.indexOf(from));
@@ -30,6 +32,7 @@ export function inRing(ids: Ids): Hears {
   };
 }
 
-export function inChain(order: Ids): Hears {
+/** @param {Ids} order */
+export function inChain(order) {
   return partitioned(order.slice(1).map((id, place) => [order[place] ?? id, id]));
 }

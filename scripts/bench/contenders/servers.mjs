@@ -1,0 +1,62 @@
+/** Runs the servers of another system as processes of the harness. */
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+
+import { ProcessGroup } from '../../harness/process-group.mjs';
+import { SupervisedProcess } from '../../harness/supervised-process.mjs';
+import { freePorts } from '../../support/free-ports.mjs';
+
+/**
+ * @typedef {object} Place where one server lives
+ * @property {string} id
+ * @property {string} dataDir
+ * @property {readonly number[]} ports free ports, as many as requested
+ *
+ * @typedef {import('../../harness/supervised-process.mjs').Command} Command
+ * @typedef {Awaited<ReturnType<typeof launchServers>>} Servers
+ */
+
+/**
+ * Starts the processes without waiting until they are ready.
+ * @param {{ servers: number, portsEach: number }} size
+ * @param {(place: Place, all: readonly Place[]) => Command | Promise<Command>} commandOf
+ */
+export async function launchServers({ servers: count, portsEach }, commandOf) {
+  const group = await ProcessGroup.create();
+  const ports = await freePorts(count * portsEach);
+  const places = Array.from({ length: count }, (_, index) => ({
+    id: `n${index + 1}`,
+    dataDir: path.join(group.folder, `n${index + 1}`),
+    ports: ports.slice(index * portsEach, (index + 1) * portsEach),
+  }));
+  const servers = await Promise.all(
+    places.map(async (place) => {
+      await mkdir(place.dataDir);
+      const command = { ...(await commandOf(place, places)), cwd: group.folder };
+      const server = new SupervisedProcess(place.id, group);
+      return Object.assign(server, place, { launch: () => server.spawn(command) });
+    }),
+  );
+  for (const server of servers) server.launch();
+  return {
+    servers,
+    /** @param {{ id: string }} named */
+    server({ id }) {
+      const found = servers.find((server) => server.id === id);
+      if (found === undefined) throw new Error(`no server ${id}`);
+      return found;
+    },
+    /** Waits for `ready`. If it fails, cleans up and throws the servers' output. @param {() => Promise<unknown>} ready */
+    async whenReady(ready) {
+      try {
+        await ready();
+      } catch (error) {
+        await group.close();
+        throw new Error(`not ready:\n${servers.map((server) => server.tail(10)).join('\n')}`, {
+          cause: error,
+        });
+      }
+    },
+    dispose: () => group.close(),
+  };
+}

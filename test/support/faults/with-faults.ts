@@ -1,0 +1,91 @@
+/** Adds proxies and simulated machines to a cluster of processes: `await Cluster.start(withFaults({ nodes: 5 }))`. */
+import path from 'node:path';
+
+import type { ProcessFaults, ProcessOptions, Wiring } from '../../../scripts/harness/processes.mjs';
+import { buildMachineFaults } from '../../../scripts/support/machine-faults.mjs';
+import { SmallDisk } from '../small-disk.ts';
+import { TestAuthority, writeKeys } from '../test-authority.ts';
+import { Machine } from './machine.ts';
+import { CLIENTS, PeerNetwork } from './peer-network.ts';
+import type { NodeAddress } from './peer-network.ts';
+import { processCapabilities, SHARE_A_DISK } from './process-capabilities.ts';
+import { able, unable } from './vocabulary.ts';
+
+export interface FaultOptions extends Pick<ProcessOptions, 'nodes' | 'name' | 'args' | 'main'> {
+  /** @default false: they share that of this machine */
+  readonly ownDisks?: boolean;
+  /** Uses TLS. @default false */
+  readonly secured?: boolean;
+}
+
+const CLIENT = 'client';
+/** The port of the discard protocol (RFC 863). */
+const NOBODY_LISTENS = '127.0.0.1:9';
+
+export function withFaults({
+  ownDisks = false,
+  secured = false,
+  ...options
+}: FaultOptions = {}): ProcessOptions {
+  return {
+    name: 'faults',
+    ...options,
+    tls: secured,
+    faults: (folder, nodes) => prepare(folder, nodes, { ownDisks }),
+  };
+}
+
+async function prepare(
+  folder: string,
+  nodes: readonly NodeAddress[],
+  { ownDisks }: { readonly ownDisks: boolean },
+): Promise<ProcessFaults> {
+  const ids = nodes.map(({ id }) => id);
+  const network = await PeerNetwork.between(nodes);
+  const disks = ownDisks ? await SmallDisk.mountAll(ids, folder) : SHARE_A_DISK;
+  const built = buildMachineFaults(folder);
+  const machines = new Map(
+    'why' in built ? [] : ids.map((id) => [id, new Machine(built.library, folder, id)]),
+  );
+  const wiringOf = (id: string): Wiring => {
+    const busyFile = path.join(folder, `${id}.busy`);
+    return {
+      proxy: network.addressFor(CLIENTS, id),
+      peers: peersAsSeenBy(id, ids, network),
+      env: troubleEnv(busyFile),
+      machine: machines.get(id) ?? null,
+      disk: typeof disks === 'string' ? null : (disks.get(id) ?? null),
+      busyFile,
+    };
+  };
+  const capabilities = processCapabilities(
+    'why' in built ? unable(built.why) : able,
+    typeof disks === 'string' ? unable(disks) : able,
+  );
+  return { network, capabilities, wiringOf, certify: (certs) => certify(certs, nodes, network) };
+}
+
+/**
+ * The addresses of all other nodes' proxies. A node tells its own address to a leader without a link to it, and from
+ * then on the other nodes also connect to that one. If it were the real address, they would bypass the proxies.
+ */
+function peersAsSeenBy(own: string, ids: readonly string[], network: PeerNetwork): string {
+  return ids.map((id) => `${id}=${id === own ? NOBODY_LISTENS : network.addressFor(own, id)}`).join(',');
+}
+
+/** The certificates also contain the nodes' real addresses, because some connections bypass the proxies. */
+async function certify(folder: string, nodes: readonly NodeAddress[], network: PeerNetwork): Promise<void> {
+  const addresses = nodes.flatMap(({ id, client }) => [client, network.addressFor(CLIENTS, id)]);
+  const authority = new TestAuthority(addresses.map((address) => address.replace(/:.*/u, '')));
+  for (const { id } of nodes) await writeKeys(path.join(folder, id), authority.keys(id));
+  await writeKeys(path.join(folder, CLIENT), authority.keys(CLIENT, 'client'));
+}
+
+/** Loads the modules that cause faults inside a node on a signal. */
+function troubleEnv(busyFile: string): Readonly<Record<string, string>> {
+  const troubles = ['busy-loop.mjs', 'wrong-state.mjs'].map((name) => new URL(name, import.meta.url).href);
+  return {
+    NODE_OPTIONS: troubles.map((trouble) => `--import=${trouble}`).join(' '),
+    QUORATE_TEST_BUSY: busyFile,
+  };
+}
