@@ -23,7 +23,7 @@ import type { Recording } from '../../../../src/sim/workload/recording/recorded-
 import { ClientMachine, simulatedDriver } from '../../../../src/sim/workload/recording/simulated-client.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../../src/storage/index.ts';
 import { formatEndpoint } from '../../../../src/wire/names/endpoints.ts';
-import type { QuorateError } from '../../../../src/wire/errors.ts';
+import { QuorateError } from '../../../../src/wire/errors.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import { allLinks, link } from '../../../support/connectivity.ts';
 import type { Links } from '../../../support/connectivity.ts';
@@ -57,6 +57,11 @@ export interface Put {
   readonly value: Uint8Array;
 }
 
+interface Refusal {
+  readonly code: string;
+  readonly afterMs: number;
+}
+
 /** The current leader according to the node itself. */
 export interface Leadership {
   readonly leader: string;
@@ -85,6 +90,7 @@ export class LinkedCluster implements World {
   readonly #archive = new Archive();
   readonly #story: string[] = [];
   readonly #loader: Driver;
+  readonly #stopped = new Set<SimulatedNode>();
   #callIds = 0;
 
   /** Starts the nodes and the clients. The seed also determines delays and windows. */
@@ -211,10 +217,32 @@ export class LinkedCluster implements World {
     while (left.size > 0) await this.run(100);
   }
 
-  async #putOne({ key, value }: Put): Promise<void> {
+  /** The additional client makes a put that must fail. Returns the code of its error and the time until then. */
+  async refusal(timeoutMs: number): Promise<Refusal> {
+    const sinceMs = this.nowMs;
+    const refusals: Refusal[] = [];
+    this.kernel.promised();
+    this.#putOne({ key: 'refused', value: new Uint8Array() }, timeoutMs).then(
+      () => this.kernel.fail(new Error('the put has succeeded')),
+      (error: unknown) =>
+        QuorateError.is(error)
+          ? refusals.push({ code: error.code, afterMs: this.nowMs - sinceMs })
+          : this.kernel.fail(error),
+    );
+    while (refusals[0] === undefined) await this.run(100);
+    return refusals[0];
+  }
+
+  /** Stops a node gracefully. */
+  stop(node: SimulatedNode): void {
+    this.#stopped.add(node);
+    node.stop();
+  }
+
+  async #putOne({ key, value }: Put, timeoutMs = CALL.timeoutMs): Promise<void> {
     const put = { type: 'put', conditions: [], returnPrevious: false } as const;
     const operation = encodeOperation({ ...put, key: Buffer.from(key), value });
-    await this.#loader.call({ kind: 'write', operation }, CALL);
+    await this.#loader.call({ kind: 'write', operation }, { ...CALL, timeoutMs });
   }
 
   /** From now on, no sync of the node's disk completes. */
@@ -246,8 +274,9 @@ export class LinkedCluster implements World {
     }
   }
 
-  /** No node should end in these tests. */
+  /** No node should end in these tests, unless it was stopped. */
   ended(node: SimulatedNode, error: QuorateError | null): void {
+    if (error === null && this.#stopped.has(node)) return;
     this.kernel.fail(error ?? new Error(`${node.id} ended`));
   }
 
