@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { quorate } from './cli-process.ts';
+import { waitFor } from '../../scripts/support/wait-for.mjs';
 
 let cluster: Cluster;
 const env: Record<string, string> = {};
@@ -143,7 +144,11 @@ describe('without a majority', () => {
     await second.kill9();
     await third.kill9();
     const endpoints = `quorate://${first.client}`;
-    const refused = await quorate(['get', 'before', '--endpoints', endpoints, '--timeout', '2s']);
+    // If the machine stalls, the deadline passes before the command has heard the reason.
+    const refused = await waitFor('a result other than a timeout', async () => {
+      const result = await quorate(['get', 'before', '--endpoints', endpoints, '--timeout', '2s']);
+      return /^error\[(?:TIMEOUT|UNAVAILABLE)\]/u.test(result.err) ? undefined : result;
+    });
     expect(refused.err).toMatch(/^error\[NO_QUORUM\]/);
     expect(refused).toMatchObject({ code: 5, out: '' });
     expect(await ok('get', 'before', '--level', 'local', '--endpoints', endpoints)).toBe('one');

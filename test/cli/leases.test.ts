@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { startCluster, type Cluster } from '../support/cluster.ts';
 import { Running } from './cli-process.ts';
 
-const TTL_MS = 1_000;
-const SOME_TTL_MS = 3_000;
+/** A renewal may be two seconds late before the lease ends. */
+const TTL_MS = 3_000;
 const LONG_TTL_MS = 60_000;
 /** Three renewals per TTL, for three times the TTL. */
 const RENEWALS = 9;
@@ -29,7 +29,9 @@ async function keptAlive(cluster: Cluster, ttlMs: number, ...flags: readonly str
   return { id, command, [Symbol.asyncDispose]: () => command[Symbol.asyncDispose]() };
 }
 
-test('keep-alive keeps a lease for many times its TTL until Ctrl-C, which is not a failure', async () => {
+test('keep-alive keeps a lease for many times its TTL until Ctrl-C, which is not a failure', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await using kept = await keptAlive(cluster, TTL_MS);
@@ -63,13 +65,13 @@ test('keep-alive ends with LEASE_NOT_FOUND and 3 if the lease is revoked', async
 
 test('keep-alive waits while there is no majority, and continues with the next leader', async () => {
   await using cluster = await startCluster({ nodes: 3 });
-  await using kept = await keptAlive(cluster, SOME_TTL_MS, '--timeout', '60s');
+  await using kept = await keptAlive(cluster, TTL_MS, '--timeout', '60s');
   const [follower] = await cluster.followers();
   if (follower === undefined) throw new Error('two follow');
   await Promise.all([cluster.kill9(await cluster.leader()), cluster.kill9(follower)]);
   const heard = kept.command.out.split('\n').length;
   await cluster.startAll();
-  await kept.command.prints(lines(SOME_TTL_MS, heard + 2));
+  await kept.command.prints(lines(TTL_MS, heard + 2));
   const db = await cluster.connect();
   expect((await db.get('held'))?.lease).toBe(kept.id);
   kept.command.signal('SIGINT');

@@ -32,7 +32,8 @@ test('a command runs while its lock is held, knows its token, and determines the
     const { name, token }: { name: string; token: number } = JSON.parse(ended.out);
     expect(name).toBe('jobs');
     // The lock is free at once, and the next token is higher.
-    await using lock = await db.lock('jobs', { timeoutMs: 1_000 });
+    expect(await db.count({ prefix: '~lock/' })).toBe(0);
+    await using lock = await db.lock('jobs');
     expect(lock.token).toBeGreaterThan(token);
   });
 });

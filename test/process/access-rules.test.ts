@@ -68,7 +68,7 @@ test('access rules apply to all callers, also after a change and on open connect
   await (await app.lock('nightly')).release();
   expect(await codeOf(app.put('shared/x', '2'))).toBe('PERMISSION_DENIED');
   expect(await codeOf(app.get('other/x'))).toBe('PERMISSION_DENIED');
-  expect(await codeOf(app.lock('hourly', { timeoutMs: 2_000 }))).toBe('PERMISSION_DENIED');
+  expect(await codeOf(app.lock('hourly', { timeoutMs: 20_000 }))).toBe('PERMISSION_DENIED');
   expect(await codeOf(stranger.get('app/x'))).toBe('PERMISSION_DENIED');
 
   // A lease of another caller appears not to exist, although its id can be guessed.

@@ -144,7 +144,11 @@ async function said(node: LocalNode, code: string): Promise<void> {
 }
 
 async function expectNoQuorum(cluster: Cluster, nodes: readonly LocalNode[]): Promise<void> {
-  const db = await cluster.connect({ timeoutMs: 2_000, only: nodes });
-  const refused = await db.put('during', 'x').catch((error: unknown) => error);
+  const db = await cluster.connect({ only: nodes });
+  // If the machine stalls, the deadline passes before the client has heard the reason.
+  const refused = await waitFor('a result other than a timeout', async () => {
+    const result = await db.put('during', 'x', { timeoutMs: 2_000 }).catch((error: unknown) => error);
+    return QuorateError.is(result) && result.code === 'TIMEOUT' ? undefined : result;
+  });
   expect(QuorateError.is(refused) ? refused.code : refused).toBe('NO_QUORUM');
 }

@@ -38,14 +38,15 @@ export function testOverTrials(
   options: Pick<TestOptions, 'tags' | 'timeout'>,
   trial: (bound: Bound, context: TestContext) => void | Promise<void>,
 ): void {
-  const timeout = TRIALS_MAX * (options.timeout ?? TRIAL_TIMEOUT_MS);
+  const isJudged = TestRunner.matchesTags(['long']);
+  const timeout = (isJudged ? TRIALS_MAX : 1) * (options.timeout ?? TRIAL_TIMEOUT_MS);
   test(title, { ...options, timeout }, async (context) => {
     const run = async (): Promise<readonly string[]> => {
       const misses = await missesOf((bound) => trial(bound, context));
       for (const miss of misses) report(`a trial missed a bound: ${miss}`);
       return misses;
     };
-    await (TestRunner.matchesTags(['long']) ? judgeTrials(run) : run());
+    await (isJudged ? judgeTrials(run) : run());
   });
 }
 

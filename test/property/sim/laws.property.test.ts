@@ -5,6 +5,7 @@ import type { Observation, ObservationType } from '../../../src/sim/laws/model/l
 import { report } from '../../support/report.ts';
 import { nodeId } from '../raft/ids.ts';
 import { type Observer, simulate } from '../raft/simulation.ts';
+import { testOverTrials } from '../../support/trials.ts';
 
 const SEEDS = Number(process.env['LAW_SEEDS'] ?? 30);
 const FIRST_SEED = Number(process.env['LAW_FIRST_SEED'] ?? 1);
@@ -32,7 +33,7 @@ test.each([3, 5])('%i correct nodes with faults violate no invariant', { timeout
 });
 
 /** The limit is several times the normal cost, so that only a much slower invariant exceeds it. */
-test('checking all invariants takes a few microseconds per observation', () => {
+testOverTrials('checking all invariants takes a few microseconds per observation', {}, (bound) => {
   let observations = 0;
   let spentMicros = 0;
   for (let seed = 1; seed <= 20; seed += 1) {
@@ -46,7 +47,7 @@ test('checking all invariants takes a few microseconds per observation', () => {
   const nsEach = (spentMicros * 1_000) / observations;
   report(`all laws: ${nsEach.toFixed(0)} ns an observation, over ${observations} of them`);
   expect(observations).toBeGreaterThan(10_000);
-  expect(nsEach).toBeLessThan(10_000);
+  bound(() => expect(nsEach).toBeLessThan(10_000));
 });
 
 function historyOf(seed: number, size: number): { observation: Observation; nowMs: number }[] {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { run } from '../../../src/cli/program.ts';
 import { StoreNode } from '../client/store-node.ts';
 import { fakeIo } from './fake-io.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function quorate(store: StoreNode, line: string) {
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });
@@ -41,6 +42,7 @@ test('keep-alive --once renews once, with the same output as renew', async () =>
 });
 
 test('keep-alive continues after a failed renewal, because an outage ends no lease', async () => {
+  ignoreStalls();
   await using store = await StoreNode.start();
   await quorate(store, 'lease grant 150ms --id 7');
   const io = fakeIo({ env: { QUORATE_ENDPOINTS: store.node.url } });

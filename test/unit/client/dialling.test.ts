@@ -8,6 +8,7 @@ import { connect } from '../../../src/client/index.ts';
 import type { Platform } from '../../../src/client/requests/platform.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { ScriptedNode, written } from './scripted-node.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 test('an invalid address is refused at once, although others are valid', async () => {
   await using node = await ScriptedNode.start();
@@ -52,6 +53,7 @@ test('a write succeeds although the member list contains an invalid address', as
 });
 
 test('a node that has accepted the connection but is busy is not connected to again', async () => {
+  ignoreStalls();
   let dialled = 0;
   const busy = createServer(() => {
     dialled += 1;
@@ -64,15 +66,11 @@ test('a node that has accepted the connection but is busy is not connected to ag
 });
 
 test('if a browser forbids the WebSocket, connect fails with UNAVAILABLE and the reason that the browser gave', async () => {
-  const begunAt = performance.now();
-  let isTried = false;
+  ignoreStalls();
   const page: Platform = {
     ...nodePlatform,
-    // Uses fake timers until then, because a busy machine may be late by more than 50 ms.
-    now: () => (isTried ? performance.now() : begunAt),
     // Chrome does this for `ws://` on a page that was loaded over HTTPS.
     openSocket: () => {
-      isTried = true;
       throw new DOMException('An insecure WebSocket connection may not be initiated.', 'SecurityError');
     },
   };

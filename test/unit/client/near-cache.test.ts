@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, json, type Db } from '../../../src/client/index.ts';
 import { StoreNode } from './store-node.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();
@@ -77,6 +78,7 @@ test('waiting for a revision that does not arrive ends with the timeout or the s
 });
 
 test('filling a cache uses its own timeoutMs, not the one of the connection', async () => {
+  ignoreStalls();
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
   const answers: (() => void)[] = [];

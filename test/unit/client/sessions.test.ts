@@ -5,6 +5,7 @@ import type { Operation } from '../../../src/kv/contract/operation.ts';
 import { fromFailure } from '../../../src/wire/failures.ts';
 import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { StoreNode } from './store-node.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function failureOf(call: Promise<unknown>): Promise<QuorateError> {
   const error: unknown = await call.then(
@@ -161,6 +162,7 @@ test('a held lease ends when the client is closed, and its keys are deleted at o
 });
 
 test('a lease whose grant is answered after its TTL has passed is revoked and granted again', async () => {
+  ignoreStalls();
   await using store = await StoreNode.start();
   let lateMs = 0;
   const platform = { ...nodePlatform, now: () => performance.now() + lateMs };

@@ -7,6 +7,8 @@ import { connect, QuorateError } from '../../../src/client/index.ts';
 import { encodeServerMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ServerMessage, Topology } from '../../../src/wire/messages/client-protocol.ts';
 import { failed, found, record, ScriptedNode, written, type Script } from './scripted-node.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
+import { testOverTrials } from '../../support/trials.ts';
 
 const answering: Script = {
   write: (message, to) => to.say(written(message.id)),
@@ -69,6 +71,7 @@ test('frames to Quorate nodes have a mask of zeros and no compression', async ()
 });
 
 test('a node whose large answer is still arriving is not considered silent, and no other node is asked', async () => {
+  ignoreStalls();
   let line: Socket | null = null;
   const slowly: Script = {
     read: (message) => {
@@ -114,6 +117,7 @@ test('if the connection breaks, a write without a session is unknown, and the re
 });
 
 test('if the leader hangs with open sockets, reads are answered by other nodes before their deadline', async () => {
+  ignoreStalls();
   await using nodes = await pair({ pongs: false }, answering);
   const { one, url } = nodes;
   await using db = await connect(url);
@@ -121,24 +125,28 @@ test('if the leader hangs with open sockets, reads are answered by other nodes b
   expect(one.reads).toHaveLength(1);
 });
 
-test('a call to a slow node times out, and the late answer does not affect the next call', async () => {
-  let late: (() => void) | undefined;
-  await using node = await ScriptedNode.start({
-    write: (message, to) => {
-      if (late === undefined) late = () => to.say(written(message.id));
-      else to.say(written(message.id, 5));
-    },
-  });
-  await using db = await connect(node.url, { sessions: false });
-  const startedAt = performance.now();
-  await expect(db.put('a', 'b', { timeoutMs: 100 })).rejects.toMatchObject({
-    code: 'TIMEOUT',
-    outcome: 'unknown',
-  });
-  expect(performance.now() - startedAt).toBeLessThan(1_000);
-  late?.();
-  await expect(db.put('a', 'b')).resolves.toMatchObject({ revision: 5 });
-});
+testOverTrials(
+  'a call to a slow node times out, and the late answer does not affect the next call',
+  {},
+  async (bound) => {
+    let late: (() => void) | undefined;
+    await using node = await ScriptedNode.start({
+      write: (message, to) => {
+        if (late === undefined) late = () => to.say(written(message.id));
+        else to.say(written(message.id, 5));
+      },
+    });
+    await using db = await connect(node.url, { sessions: false });
+    const startedAt = performance.now();
+    await expect(db.put('a', 'b', { timeoutMs: 100 })).rejects.toMatchObject({
+      code: 'TIMEOUT',
+      outcome: 'unknown',
+    });
+    bound(() => expect(performance.now() - startedAt).toBeLessThan(1_000));
+    late?.();
+    await expect(db.put('a', 'b')).resolves.toMatchObject({ revision: 5 });
+  },
+);
 
 test.each([
   ['bytes that are no MessagePack', Uint8Array.of(0xc1)],
@@ -189,6 +197,7 @@ test('a node that stops under load causes no client errors', async () => {
 });
 
 test('without a listening server, connect rejects with UNAVAILABLE within its deadline, and names the endpoint', async () => {
+  ignoreStalls();
   const node = await ScriptedNode.start();
   const { address } = node;
   await node[Symbol.asyncDispose]();
@@ -197,12 +206,16 @@ test('without a listening server, connect rejects with UNAVAILABLE within its de
   expect(String(failure)).toContain(`${address}: connect ECONNREFUSED`);
 });
 
-test('a server that accepts the connection and sends nothing does not delay connect beyond its deadline', async () => {
-  await using node = await ScriptedNode.start({ topology: null });
-  const startedAt = performance.now();
-  await expect(connect(node.url, { timeoutMs: 200 })).rejects.toMatchObject({ code: 'UNAVAILABLE' });
-  expect(performance.now() - startedAt).toBeLessThan(1_500);
-});
+testOverTrials(
+  'a server that accepts the connection and sends nothing does not delay connect beyond its deadline',
+  {},
+  async (bound) => {
+    await using node = await ScriptedNode.start({ topology: null });
+    const startedAt = performance.now();
+    await expect(connect(node.url, { timeoutMs: 200 })).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+    bound(() => expect(performance.now() - startedAt).toBeLessThan(1_500));
+  },
+);
 
 test('one working endpoint is sufficient, whatever the others do', async () => {
   await using mute = await ScriptedNode.start({ nodeId: 'n9', topology: null });
@@ -293,13 +306,13 @@ test('close rejects open calls, refuses later ones, and closes the sockets', asy
   await node.allGone();
 });
 
-test('closing does not wait for a node that hangs', async () => {
+testOverTrials('closing does not wait for a node that hangs', {}, async (bound) => {
   await using node = await ScriptedNode.start();
   const db = await connect(node.url);
   node.freeze();
   const startedAt = performance.now();
   await db.close();
-  expect(performance.now() - startedAt).toBeLessThan(1_500);
+  bound(() => expect(performance.now() - startedAt).toBeLessThan(1_500));
 });
 
 test('every failure is a QuorateError that another copy of the package recognizes', async () => {

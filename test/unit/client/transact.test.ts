@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 
 import { connect, type Db, type Transaction } from '../../../src/client/index.ts';
 import { StoreNode } from './store-node.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();
@@ -139,6 +140,7 @@ test('all reads in one transact call see the same revision, also concurrent ones
 });
 
 test('transact gives up on repeated conflicts after attemptsMax or timeoutMs, and writes nothing', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     let writes = 0;
     store.beforeWrite = () => store.put('a', String((writes += 1)));
@@ -195,6 +197,7 @@ test('transact runs its function again if the revision that it reads is compacte
 });
 
 test('a commit with an unknown result is not repeated, whatever the function has read before', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     store.put('a', '1');
     let commits = 0;

@@ -3,6 +3,7 @@ import { expect, expectTypeOf, test } from 'vitest';
 import { connect, json, type Db, type Watch, type WatchBatch } from '../../../src/client/index.ts';
 import { failed, ScriptedNode } from './scripted-node.ts';
 import { StoreNode } from './store-node.ts';
+import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();
@@ -67,6 +68,7 @@ test('a watch from a snapshot marks the last page, also an empty one, and then d
 });
 
 test('a watch that has begun its snapshot does not time out if the node is slow to start the stream of changes', async () => {
+  ignoreStalls();
   await using store = await StoreNode.start();
   await using db = await connect(store.node.url, { timeoutMs: 1_000 });
   await db.put('a', 'old');
@@ -207,6 +209,7 @@ test('of several unread progress reports, only the last one is kept', async () =
 });
 
 test('a watch that is refused with NO_QUORUM until its deadline fails with that code, not with TIMEOUT', async () => {
+  ignoreStalls();
   await using node = await ScriptedNode.start({
     watch: ({ type, id }, to) => {
       if (type === 'watch') to.say(failed(id, 'NO_QUORUM'));

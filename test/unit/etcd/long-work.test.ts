@@ -113,7 +113,7 @@ test('a caller with a lasting backlog is paused while another caller is served, 
   };
   await work();
   const bulk = Promise.all(Array.from({ length: 39 }, work));
-  await expect.poll(() => pauses.isPaused('token:bulk')).toBe(true);
+  await expect.poll(() => pauses.isPaused('token:bulk'), { timeout: 20_000 }).toBe(true);
   const before = done;
   for (let piece = 0; piece < 10; piece += 1) await turns.take('token:other');
   // Let the scheduled turn pass, so that only the end of the pause can resume the work.

@@ -37,7 +37,7 @@ class Far {
   }
 
   async hears(text: string): Promise<void> {
-    await waitFor(`hears ${text}`, () => (this.text === text ? true : undefined), 3_000);
+    await waitFor(`hears ${text}`, () => (this.text === text ? true : undefined));
   }
 }
 

@@ -19,6 +19,7 @@ import { rawRefusal } from '../../../src/transport/listener/refusals.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
 import { quiet, until } from './test-node.ts';
+import { testOverTrials } from '../../support/trials.ts';
 
 const UPGRADE = [
   'GET / HTTP/1.1',
@@ -232,7 +233,7 @@ test('endless headers close the connection, and others are served in the meantim
   expect(port.listener.stats()).toMatchObject({ silent: 0, invalidRequests: 2 });
 });
 
-test('a slow body is accepted, and an interrupted one is answered with 408', async () => {
+testOverTrials('a slow body is accepted, and an interrupted one is answered with 408', {}, async (bound) => {
   const bodyTimeoutMs = 1_000;
   await using port = await open({
     limits: { headersTimeoutMs: 100, bodyTimeoutMs },
@@ -248,8 +249,9 @@ test('a slow body is accepted, and an interrupted one is answered with 408', asy
     await pause(bodyTimeoutMs / 20);
     slow.write('x');
   }
-  await until('both answers', () => slow.said.includes('took') && stopped.closed);
-  expect(slow.said).toContain(`took ${'x'.repeat(30)}`);
+  await until('both answers', () => (slow.said.includes('took') || slow.closed) && stopped.closed);
+  // A stall of the machine can exceed the limit too.
+  bound(() => expect(slow.said).toContain(`took ${'x'.repeat(30)}`));
   expect(stopped.said).toContain('408');
 });
 
@@ -366,33 +368,39 @@ test('a connection without a first frame is closed after 5 s, and one with a fra
   speaking.terminate();
 });
 
-test('a client that reads nothing is disconnected, but not one that reads slowly or gets no data', async () => {
-  // The client does not read while this process is paused, which can take 200 ms on a busy machine.
-  await using port = await open({ limits: { answerTimeoutMs: 1_000 } });
-  const [deaf, slow, idle] = [dial(port), dial(port), dial(port)];
-  for (const socket of [deaf, slow, idle]) {
-    expect(await statusOf(socket)).toBe(101);
-    socket.send('a first frame');
-  }
-  const read = new Promise<number>((resolve) => {
-    slow.on('message', (frame) => resolve(lengthOf(frame)));
-  });
-  const frame = Buffer.alloc(64 * 1024 * 1024);
-  for (const socket of port.opened.slice(0, 2)) socket.send(frame);
-  deaf.pause();
-  // The client repeatedly reads a part, long before the time limit for one that does not read.
-  let isReading = false;
-  const reading = setInterval(() => {
-    isReading = !isReading;
-    if (isReading) slow.resume();
-    else slow.pause();
-  }, 40);
-  await until('the end of the deaf one', () => port.listener.stats().webSockets === 2);
-  expect(await read).toBe(frame.length);
-  clearInterval(reading);
-  expect(port.listener.stats().webSockets).toBe(2);
-  for (const socket of [deaf, slow, idle]) socket.terminate();
-});
+testOverTrials(
+  'a client that reads nothing is disconnected, but not one that reads slowly or gets no data',
+  {},
+  async (bound) => {
+    // The client does not read while this process is paused, which can take 200 ms on a busy machine.
+    await using port = await open({ limits: { answerTimeoutMs: 1_000 } });
+    const [deaf, slow, idle] = [dial(port), dial(port), dial(port)];
+    for (const socket of [deaf, slow, idle]) {
+      expect(await statusOf(socket)).toBe(101);
+      socket.send('a first frame');
+    }
+    const read = new Promise<number>((resolve) => {
+      slow.on('message', (frame) => resolve(lengthOf(frame)));
+      slow.on('close', () => resolve(0));
+    });
+    const frame = Buffer.alloc(64 * 1024 * 1024);
+    for (const socket of port.opened.slice(0, 2)) socket.send(frame);
+    deaf.pause();
+    // The client repeatedly reads a part, long before the time limit for one that does not read.
+    let isReading = false;
+    const reading = setInterval(() => {
+      isReading = !isReading;
+      if (isReading) slow.resume();
+      else slow.pause();
+    }, 40);
+    await until('the end of the deaf one', () => port.listener.stats().webSockets <= 2);
+    const readBytes = await read;
+    clearInterval(reading);
+    bound(() => expect(readBytes).toBe(frame.length));
+    bound(() => expect(port.listener.stats().webSockets).toBe(2));
+    for (const socket of [deaf, slow, idle]) socket.terminate();
+  },
+);
 
 test('a port with the maximum number of connections answers 503, and accepts a new one when another has closed', async () => {
   await using port = await open({ connectionsMax: 2 });

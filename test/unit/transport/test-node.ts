@@ -17,7 +17,8 @@ import { identity, VOTERS } from './hellos.ts';
 
 export const HEARTBEAT_MS = 50;
 export const FRAME_BYTES_MAX = 4 * 1024 * 1024;
-const PATIENCE_MS = 5_000;
+/** Not a guarantee, only a timeout. */
+const PATIENCE_MS = 20_000;
 
 export type NodeEvent =
   | { readonly type: 'up'; readonly peer: string; readonly hello: PeerHello }

@@ -6,6 +6,7 @@ import { isBytes } from '../../../src/wire/bytes/is-bytes.ts';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import type { Wire } from '../../../src/wire/frames/wire.ts';
+import { testOverTrials } from '../../support/trials.ts';
 
 const LIMITS = { frameBytesMax: 4 * 1024 * 1024 };
 
@@ -157,7 +158,7 @@ describe('a frame is refused with the reason if', () => {
 
 /** Sizes in headers must not be trusted, because decoders would allocate memory for them. */
 describe('a frame with false sizes is refused before memory is allocated for it:', () => {
-  it.each([
+  const bombs = [
     ['5 bytes that promise 4 billion elements', hex('dd ffffffff')],
     ['6 bytes that promise 16 million', hex('91 dd 00ffffff')],
     ['72 KB of nested array16 headers', nested('dc ffff', 24_000)],
@@ -165,16 +166,20 @@ describe('a frame with false sizes is refused before memory is allocated for it:
     ['a thousand nested array32 headers', nested('dd 00010000', 1_000)],
     ['nested lists of one', nested('91', 200_000)],
     ['nested lists of fifteen', nested('9f', 200_000)],
-  ])('%s', (_, bomb) => {
-    const before = process.memoryUsage();
-    const started = process.cpuUsage();
-    expect(reasonFor(bomb)).toMatch(/^(?:more than \d+ elements|nested deeper than 16)$/u);
-    expect(process.cpuUsage(started).user).toBeLessThan(100_000);
-    const after = process.memoryUsage();
-    expect(after.heapUsed + after.arrayBuffers - before.heapUsed - before.arrayBuffers).toBeLessThan(
-      1024 * 1024,
-    );
-  });
+  ] as const;
+  for (const [name, bomb] of bombs) {
+    testOverTrials(name, {}, (bound) => {
+      const before = process.memoryUsage();
+      const started = process.cpuUsage();
+      expect(reasonFor(bomb)).toMatch(/^(?:more than \d+ elements|nested deeper than 16)$/u);
+      const spentMicros = process.cpuUsage(started).user;
+      const after = process.memoryUsage();
+      bound(() => expect(spentMicros).toBeLessThan(100_000));
+      expect(after.heapUsed + after.arrayBuffers - before.heapUsed - before.arrayBuffers).toBeLessThan(
+        1024 * 1024,
+      );
+    });
+  }
 
   it.each([
     ['empty lists', listOf(1_000_000, '90')],

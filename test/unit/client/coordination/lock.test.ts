@@ -10,6 +10,7 @@ import { KIND } from '../../../../src/wire/operations/operation-kinds.ts';
 import { failed } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 import { standing, traces } from '../../../support/lines.ts';
+import { ignoreStalls } from '../../../support/ignore-stalls.ts';
 
 const LINE = '~lock/jobs#';
 
@@ -140,6 +141,7 @@ test('a client that gives up and is closed while its lease is being granted leav
 });
 
 test('a client whose time is up gets an error and leaves nothing behind', async () => {
+  ignoreStalls();
   await withStore(async (db) => {
     const held = await db.lock('jobs');
     await expect(db.lock('jobs', { timeoutMs: 150 })).rejects.toMatchObject({ code: 'TIMEOUT' });
@@ -166,6 +168,7 @@ test('a lock request that is repeated after a lost answer joins the queue only o
 });
 
 test('a client that loses its lease while it waits joins the queue again at the end', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     const held = await db.lock('jobs');
     const unlucky = db.lock('jobs', { ttlMs: 300 });
@@ -198,6 +201,7 @@ test('a waiting client whose lease was revoked returns the lock only with a toke
 });
 
 test('the holder is notified when the cluster has ended its lease', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     // The next renewal in half a second detects it. On a busy machine, that may be the one after it.
     const lock = await db.lock('jobs', { ttlMs: 1_500 });
@@ -232,6 +236,7 @@ test('a lock request that is refused with SESSION_NOT_OWNED is repeated, and get
 });
 
 test('release deletes the key of a lock that the client considers lost but that still exists in the cluster', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     store.answers = ({ type }) => type !== 'leaseRenew';
     const lock = await db.lock('jobs', { ttlMs: 200 });

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { connect, type Db, type Hold } from '../../../../src/client/index.ts';
 import { standing, traces } from '../../../support/lines.ts';
 import { StoreNode } from '../store-node.ts';
+import { ignoreStalls } from '../../../support/ignore-stalls.ts';
 
 async function withStore(use: (db: Db, store: StoreNode) => Promise<void>): Promise<void> {
   await using store = await StoreNode.start();
@@ -44,6 +45,7 @@ test('a semaphore admits a fixed number of clients, and the others in their orde
 });
 
 test('a barrier without a number of parties blocks its waiters as long as any client holds it', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     const gate = db.barrier('migration');
     await gate.wait();
@@ -92,6 +94,7 @@ test('a client that was paused while the barrier opened, for longer than its lea
 });
 
 test('a client that missed the opening of a barrier checks again at its timeout, and is admitted', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     await using other = await connect(store.node.url);
     const late = db.barrier('start', 2).wait({ timeoutMs: 500 });
@@ -168,6 +171,7 @@ test('a queue gives different jobs to many workers, in order', async () => {
 });
 
 test('workers get items in the order in which they began to wait, and the item of a failed worker is available again', async () => {
+  ignoreStalls();
   await withStore(async (db, store) => {
     const queue = db.queue('mails');
     const first = queue.take();
