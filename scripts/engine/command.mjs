@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
  * @typedef {object} CommandOptions
  * @property {Readonly<Record<string, string>>} [env] more variables
  * @property {string} [cwd]
- * @property {string} [input] for its standard input
+ * @property {string | Uint8Array} [input] for its standard input
  * @property {number} [timeoutMs] the program is killed after this time, and counts as failed
  */
 

@@ -1,6 +1,7 @@
 /** Builds a node's image from cluster/Dockerfile and the built package. Its tag is a hash of the contents. */
 import { createHash } from 'node:crypto';
-import { cp, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +13,9 @@ import { linesOf, run } from './command.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const REPOSITORY = 'quorate-test';
-const PARTS = ['package.json', 'dist', 'cluster'];
+const DOCKERFILE = 'cluster/Dockerfile';
+/** Types and source maps are most of the files, and a node does not load them. */
+const NOT_LOADED = /\.(?:d\.ts|map)$/u;
 const HASH_CHARS = 16;
 
 /**
@@ -20,83 +23,68 @@ const HASH_CHARS = 16;
  * @returns {Promise<{ readonly node: string, readonly tools: string }>} the names of the images
  */
 export async function provideImages(env, print) {
-  const dockerfile = await readFile(path.join(ROOT, 'cluster/Dockerfile'), 'utf8');
-  const { base, tools } = await provideBaseImages(dockerfile, env, print);
-  const packages = await productionPackages();
-  const node = `${REPOSITORY}:${await digestOf([base, String(await imageId(base, env))], packages)}`;
+  const { base, tools } = await provideBaseImages(
+    readFileSync(path.join(ROOT, DOCKERFILE), 'utf8'),
+    env,
+    print,
+  );
+  const files = ['package.json', ...['dist', 'cluster', ...productionPackages()].flatMap(filesIn)];
+  const node = `${REPOSITORY}:${digestOf(String(await imageId(base, env)), files)}`;
   if ((await imageId(node, env)) === null) {
     await removeOlder(env);
-    await build(node, base, packages, env);
+    await build(node, base, files, env);
     print(`built ${node} on ${base}`);
   }
   return { node, tools };
 }
 
-/** @param {string} name @param {string} base @param {readonly Package[]} packages @param {Env} env */
-async function build(name, base, packages, env) {
-  const context = await mkdtemp(path.join(tmpdir(), 'quorate-image-'));
+/** @param {string} name @param {string} base @param {readonly string[]} files @param {Env} env */
+async function build(name, base, files, env) {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-image-'));
   try {
-    for (const part of [...PARTS, ...packages.map(({ folder }) => folder)])
-      await cp(path.join(ROOT, part), path.join(context, part), { recursive: true, filter: notNested });
-    const file = path.join(ROOT, 'cluster/Dockerfile');
-    const on = ['--build-arg', `BASE_IMAGE=${base}`];
-    await run('docker', ['build', '--network', 'none', '--file', file, ...on, '--tag', name, context], {
-      env,
-    });
+    const context = path.join(folder, 'context.tar');
+    await run('tar', ['-c', '-f', context, '-T', '-'], { cwd: ROOT, input: `${files.join('\n')}\n` });
+    const options = ['--network', 'none', '--file', DOCKERFILE, '--build-arg', `BASE_IMAGE=${base}`];
+    await run('docker', ['build', ...options, '--tag', name, '-'], { env, input: readFileSync(context) });
   } finally {
-    await rm(context, { recursive: true, force: true });
+    await rm(folder, { recursive: true, force: true });
   }
 }
 
-/** Excludes packages in nested node_modules, which have their own entries in the lock file. @param {string} source */
-function notNested(source) {
-  return !/node_modules\/.*\/node_modules$/u.test(source);
-}
-
 /**
- * The packages that `npm ci --omit=dev` would install, copied from the installed ones. The lock file tells which are
- * needed.
- * @typedef {{ readonly folder: string, readonly version: string }} Package
- * @returns {Promise<readonly Package[]>}
+ * The folders of the packages that `npm ci --omit=dev` would install. The lock file tells which are needed.
+ * @returns {readonly string[]}
  */
-async function productionPackages() {
-  const lock = JSON.parse(await readFile(path.join(ROOT, 'package-lock.json'), 'utf8'));
-  /** @type {Package[]} */
+function productionPackages() {
+  const lock = JSON.parse(readFileSync(path.join(ROOT, 'package-lock.json'), 'utf8'));
+  /** @type {string[]} */
   const found = [];
   for (const [folder, each] of Object.entries(lock.packages)) {
     if (folder === '' || each.dev === true || each.devOptional === true) continue;
-    if (await isFolder(path.join(ROOT, folder))) found.push({ folder, version: each.version });
+    if (existsSync(path.join(ROOT, folder))) found.push(folder);
     else if (each.optional !== true) throw new Error(`${folder} is not installed: npm ci`);
   }
   return found;
 }
 
-/** @param {string} folder */
-async function isFolder(folder) {
-  return await readdir(folder).then(
-    () => true,
-    () => false,
-  );
-}
-
-/** @param {readonly string[]} names @param {readonly Package[]} packages */
-async function digestOf(names, packages) {
-  const hash = createHash('sha256').update(JSON.stringify([names, packages]));
-  for (const part of PARTS) {
-    for (const file of await filesIn(part)) {
-      hash.update(`\0${file}\0`).update(await readFile(path.join(ROOT, file)));
-    }
-  }
+/** @param {string} baseId @param {readonly string[]} files */
+function digestOf(baseId, files) {
+  const hash = createHash('sha256').update(baseId);
+  for (const file of files) hash.update(`\0${file}\0`).update(readFileSync(path.join(ROOT, file)));
   return hash.digest('hex').slice(0, HASH_CHARS);
 }
 
-/** @param {string} part @returns {Promise<readonly string[]>} relative to the root, in order */
-async function filesIn(part) {
-  if (path.extname(part) !== '') return [part];
-  const entries = await readdir(path.join(ROOT, part), { recursive: true, withFileTypes: true });
-  return entries
-    .filter((entry) => entry.isFile())
-    .map((entry) => path.relative(ROOT, path.join(entry.parentPath, entry.name)))
+/**
+ * Excludes packages in nested node_modules, which have their own entries in the lock file.
+ * @param {string} folder @returns {readonly string[]} relative to the root, in order
+ */
+function filesIn(folder) {
+  const top = path.join(ROOT, folder);
+  return readdirSync(top, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && !NOT_LOADED.test(entry.name))
+    .map((entry) => path.relative(top, path.join(entry.parentPath, entry.name)))
+    .filter((file) => !file.startsWith('node_modules/'))
+    .map((file) => path.join(folder, file))
     .toSorted();
 }
 
