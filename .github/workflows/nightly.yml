@@ -1,0 +1,37 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed of a run to repeat. Leave it empty for a fresh one.
+        required: false
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    # The full command is defined as root on Debian. It mounts disks and starts its own Docker Engine, whose data cannot
+    # be on the overlay file system of a container.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+      volumes:
+        - /var/lib/quorate-docker
+        - /var/tmp
+    steps:
+      - uses: actions/checkout@v4
+      - run: npm ci
+      - name: Choose a seed
+        env:
+          WANTED: ${{ inputs.seed }}
+        run: |
+          seed=${WANTED:-$(node --print 'require("node:crypto").randomInt(2 ** 31)')}
+          echo "QUORATE_SEED=$seed" >> "$GITHUB_ENV"
+          echo "To repeat this run: QUORATE_SEED=$seed npm run test:full -- --strict" | tee -a "$GITHUB_STEP_SUMMARY"
+      - run: npm run test:full -- --strict
