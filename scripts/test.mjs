@@ -1,170 +1,196 @@
 /**
- * `npm test`: runs every check of the repository, the fastest first.
+ * The test commands: `npm test`, `npm run test:full`, and `npm run test:TIER`.
  *
- * A failed step does not prevent later steps, unless they need its output. The last line is exactly `N passed, N
- * failed`, with `, N skipped` if any were skipped. The exit code is 1 if something failed.
- *
- * Power cuts, the containers and the dashboard need system packages. They are printed and, as root on Debian,
- * installed. If the disks or the engine are unavailable, that test or step fails and says what is missing. Without
- * Chromium, the dashboard's tests are skipped with a reason.
+ * A failed step does not prevent later steps, unless they need the build. The last line is exactly `N passed, N
+ * failed`, with `, N skipped` if any were skipped. The exit code is 1 if something failed, and 2 for wrong arguments.
+ * @typedef {import('./suite/capabilities.mjs').CapabilityName} CapabilityName
+ * @typedef {import('./suite/capabilities.mjs').Lacks} Lacks
+ * @typedef {import('./suite/summary.mjs').Outcome} Outcome
+ * @typedef {Readonly<Record<string, string>>} Env
+ * @typedef {{ readonly full: boolean, readonly strict: boolean, readonly named: readonly string[] }} Options
  */
 import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 
 import { withEngine } from './engine/engine.mjs';
 import { EngineMissing } from './engine/missing.mjs';
+import { ENGINE_PROGRAMS, FAULT_TOOLS, provide } from './engine/system-packages.mjs';
+import { CAPABILITIES, lackOf } from './suite/capabilities.mjs';
+import { summarize } from './suite/summary.mjs';
+import { TIERS } from './suite/tiers.mjs';
 
-/**
- * @typedef {Readonly<Record<string, string>>} Env
- * @typedef {{ passed: number, failed: number, skipped: number }} Tally
- * @typedef {{ title: string, needs?: string, run: () => Promise<Tally> }} Step
- */
-
-const root = fileURLToPath(new URL('..', import.meta.url));
-const bin = path.join(root, 'node_modules', '.bin');
+const ROOT = path.resolve(import.meta.dirname, '..');
 /** The minimum version in `engines.node`. */
 const NODE_MIN = /** @type {const} */ ([20, 19]);
+const TESTED = TIERS.filter(({ campaign }) => campaign !== true);
+const USAGE = `usage: npm test -- [--full] [--strict] [TIER...]
 
-/** @type {readonly Step[]} */
-const STEPS = [
-  { title: 'build', run: build },
-  { title: 'types', needs: 'build', run: types },
-  { title: 'lint', run: () => command('oxlint', ['--type-aware', '--deny-warnings']) },
-  { title: 'format', run: () => command('biome', ['format', '.']) },
-  { title: 'tests', needs: 'build', run: () => tests(['!containers']) },
-  { title: 'containers', needs: 'build', run: containers },
-];
+  --full     also the tests tagged "long", and all runs of the property tests (npm run test:full)
+  --strict   a test that is skipped because this machine lacks something fails
+  TIER       only these tiers, without types, lint and format: ${TESTED.map(({ name }) => name).join(' ')}
+
+QUORATE_SEED=NUMBER gives the simulator and the property tests other seeds.
+As root on Debian, this installs the packages that the tests need, and names them first.`;
 
 process.exitCode = await main();
 
 async function main() {
+  const options = parseOptions();
+  if (typeof options === 'number') return options;
   if (!nodeIsSupported(process.versions.node)) {
     print(`Quorate needs Node ${NODE_MIN.join('.')} or newer; this is ${process.versions.node}.`);
     print('0 passed, 1 failed');
     return 1;
   }
-  /** @type {Tally} */
-  const total = { passed: 0, failed: 0, skipped: 0 };
-  /** @type {Set<string>} */
-  const broken = new Set();
-  for (const step of STEPS) {
-    const tally = await runStep(step, broken);
-    if (tally.failed > 0) broken.add(step.title);
-    total.passed += tally.passed;
-    total.failed += tally.failed;
-    total.skipped += tally.skipped;
-  }
-  print('');
-  print(summary(total));
-  return total.failed === 0 ? 0 : 1;
-}
-
-/** @param {Step} step @param {ReadonlySet<string>} broken */
-async function runStep(step, broken) {
-  print(`\n== ${step.title} ${'='.repeat(Math.max(0, 96 - step.title.length))}`);
-  if (step.needs !== undefined && broken.has(step.needs)) {
-    print(`not run: ${step.needs} failed`);
-    return { passed: 0, failed: 1, skipped: 0 };
-  }
   const startedAt = performance.now();
-  const tally = await step.run();
-  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-  print(`-- ${step.title}: ${tally.failed === 0 ? 'ok' : 'FAILED'} in ${seconds} s`);
-  return tally;
+  const { outcomes, lacks } = await runAll(options);
+  heading(`result after ${Math.round((performance.now() - startedAt) / 1_000)} s`);
+  const { lines, green } = summarize({ outcomes, lacks, strict: options.strict });
+  lines.forEach(print);
+  return green ? 0 : 1;
 }
 
-/** Deletes the old output first. Otherwise files that were removed from src/ would stay in dist/ and in the package. */
-async function build() {
-  await rm(path.join(root, 'dist'), { recursive: true, force: true });
-  const compiled = await command('tsc', ['-p', 'tsconfig.build.json']);
-  return compiled.failed > 0 ? compiled : await command(process.execPath, ['scripts/bundle.mjs']);
+/** Returns the exit code if there is nothing to run. @returns {Options | number} */
+function parseOptions() {
+  const flag = /** @type {const} */ ({ type: 'boolean', default: false });
+  try {
+    const { values, positionals } = parseArgs({
+      options: { full: flag, strict: flag, help: flag },
+      allowPositionals: true,
+    });
+    const unknown = positionals.find((each) => !TESTED.some(({ name }) => name === each));
+    if (unknown !== undefined) throw new Error(`There is no tier '${unknown}'.`);
+    if (!/^\d{1,15}$/u.test(process.env['QUORATE_SEED'] ?? '0'))
+      throw new Error(`QUORATE_SEED is '${process.env['QUORATE_SEED']}', which is not a whole number.`);
+    if (!values.help) return { full: values.full, strict: values.strict, named: positionals };
+    print(USAGE);
+    return 0;
+  } catch (error) {
+    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n\n${USAGE}\n`);
+    return 2;
+  }
 }
 
-/** The dashboard is checked separately, because only it may use the DOM's types. */
-async function types() {
-  const nodes = await command('tsc', ['-p', 'tsconfig.json', '--noEmit']);
-  const page = await command('tsc', ['-p', 'src/dashboard', '--noEmit']);
-  return { passed: nodes.passed + page.passed, failed: nodes.failed + page.failed, skipped: 0 };
+/** @param {Options} options @returns {Promise<{ outcomes: readonly Outcome[], lacks: Lacks }>} */
+async function runAll({ full, named }) {
+  const tiers = TESTED.filter(({ name }) => named.length === 0 || named.includes(name));
+  const wanted = [...new Set(tiers.flatMap(({ needs = [] }) => needs))].filter(
+    (name) => full || CAPABILITIES[name].onlyFull !== true,
+  );
+  const programs = wanted.flatMap((name) =>
+    name === 'docker' ? [...ENGINE_PROGRAMS, ...FAULT_TOOLS] : (CAPABILITIES[name].programs ?? []),
+  );
+  // apt mostly waits for the network and the disk, so the compiler runs meanwhile.
+  const [, [built, ...checks]] = await Promise.all([provide(programs, print), compile(named.length === 0)]);
+  if (built.state === 'failed') return { outcomes: [built, ...checks], lacks: {} };
+  return await withMachine(wanted, async (lacks, env) => {
+    const selection = { QUORATE_TESTS: full ? 'full' : 'short', QUORATE_LACKS: Object.keys(lacks).join() };
+    const tests = await runTests(tiers, { ...env, ...selection });
+    return { outcomes: [built, ...checks, ...tests], lacks };
+  });
+}
+
+/** @param {boolean} withChecks @returns {Promise<readonly [Outcome, ...Outcome[]]>} the first is the build */
+async function compile(withChecks) {
+  // Otherwise files that were removed from src/ would stay in dist/ and in the package.
+  await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
+  const built = await step('build', ['run', 'build']);
+  if (!withChecks) return [built];
+  return [
+    built,
+    await step('types', ['run', 'typecheck']),
+    await step('lint', ['run', 'lint']),
+    await step('format', ['exec', '--no', '--', 'biome', 'format', '.']),
+  ];
+}
+
+/** @param {string} title @param {readonly string[]} args for npm */
+async function step(title, args) {
+  heading(title);
+  return outcomeOf(title, await execute('npm', ['--silent', ...args]));
 }
 
 /**
- * Runs test projects with vitest. The counts come from vitest's report, so a run that ends early counts as a failure.
- * @param {readonly string[]} projects @param {Env} [env]
+ * Checks and prints what the machine offers, and calls `use` while the Docker Engine runs, if there is one.
+ * @template T
+ * @param {readonly CapabilityName[]} wanted @param {(lacks: Lacks, env: Env) => Promise<T>} use
  */
-async function tests(projects, env = {}) {
-  const directory = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
-  const report = path.join(directory, 'report.json');
-  const args = [...projects.map((name) => `--project=${name}`), '--reporter=default', '--reporter=json'];
-  try {
-    const code = await execute('vitest', ['run', ...args, `--outputFile.json=${report}`], env);
-    return tallyOf(await readFile(report, 'utf8').catch(() => null), code);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
+async function withMachine(wanted, use) {
+  heading(`this machine: ${process.platform} ${process.arch}, Node ${process.versions.node}`);
+  /** @type {Partial<Record<CapabilityName, string>>} */
+  const lacks = {};
+  for (const name of wanted) {
+    const lack = await lackOf(CAPABILITIES[name]);
+    if (lack !== null) lacks[name] = lack;
   }
-}
-
-/** @returns {Promise<Tally>} */
-async function containers() {
+  /** @param {Env} env */
+  const proceed = async (env) => {
+    for (const name of wanted) {
+      print(`${lacks[name] === undefined ? 'yes' : 'NO '}  ${name.padEnd(10)}  ${CAPABILITIES[name].offers}`);
+      if (lacks[name] !== undefined) print(`${' '.repeat(17)}${lacks[name]}`);
+    }
+    return await use(lacks, env);
+  };
+  if (!wanted.includes('docker')) return await proceed({});
   try {
-    return await withEngine((env) => tests(['containers', 'deploy'], env), print);
+    return await withEngine(proceed, print);
   } catch (error) {
     if (!(error instanceof EngineMissing)) throw error;
-    print(error.message);
-    return { passed: 0, failed: 1, skipped: 0 };
+    lacks.docker = error.message;
+    return await proceed({});
   }
 }
 
-/** @param {string | null} report @param {number} code @returns {Tally} */
-function tallyOf(report, code) {
-  if (report === null) return { passed: 0, failed: 1, skipped: 0 };
-  const counts = JSON.parse(report);
-  const passed = Number(counts.numPassedTests);
-  const unended = unendedTests(counts.testResults);
-  const failed = Number(counts.numFailedTests) + unended.length;
-  const skipped = Number(counts.numTotalTests) - passed - failed;
-  for (const test of unended) print(`its process ended during this test: ${test}`);
-  // A file that cannot be loaded, or an unhandled rejection, fails the run without failing a test.
-  const hidden = failed === 0 && (code !== 0 || passed === 0) ? 1 : 0;
-  return { passed, failed: failed + hidden, skipped };
+/** @param {readonly import('./suite/tiers.mjs').Tier[]} tiers @param {Env} env @returns {Promise<readonly Outcome[]>} */
+async function runTests(tiers, env) {
+  heading('tests');
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-test-'));
+  const file = path.join(folder, 'outcomes.json');
+  const vitest = [path.join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run'];
+  // The pattern also matches the second project of a shared tier.
+  const args = [...tiers.map(({ name }) => `--project=${name}*`), '--reporter=./scripts/suite/reporter.mjs'];
+  try {
+    const code = await execute(process.execPath, [...vitest, ...args], { ...env, QUORATE_OUTCOMES: file });
+    /** @type {Outcome[]} */
+    const outcomes = JSON.parse(await readFile(file, 'utf8').catch(() => '[]'));
+    // A file that cannot be loaded, or an unhandled rejection, fails the run without failing a test.
+    const unexplained = code !== 0 && !outcomes.some(({ state }) => state === 'failed');
+    if (unexplained) outcomes.push(outcomeOf('vitest reports an error outside of the tests', code));
+    if (outcomes.length === 0) outcomes.push(outcomeOf('no test is selected; try --full', 1));
+    return outcomes;
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
 }
 
-/**
- * If a worker process crashes, vitest does not report its tests as failed, and does not name the running one.
- * @param {readonly { name: string, assertionResults: readonly { status: string, fullName: string }[] }[]} files
- */
-function unendedTests(files) {
-  return files.flatMap(({ name, assertionResults }) =>
-    assertionResults
-      .filter(({ status }) => status === 'pending')
-      .map(({ fullName }) => `${path.relative(root, name)}: ${fullName}`),
-  );
+/** @param {string} title @param {number} code @returns {Outcome} */
+function outcomeOf(title, code) {
+  return {
+    file: 'step',
+    title,
+    state: code === 0 ? 'passed' : 'failed',
+    tags: [],
+    note: null,
+    durationMs: 0,
+  };
 }
 
-/**
- * One check that passes or fails. @param {string} name in node_modules/.bin, or a path @param {readonly string[]} args
- * @returns {Promise<Tally>}
- */
-async function command(name, args) {
-  const code = await execute(name, args);
-  return code === 0 ? { passed: 1, failed: 0, skipped: 0 } : { passed: 0, failed: 1, skipped: 0 };
-}
-
-/** @param {string} name @param {readonly string[]} args @param {Env} [env] @returns {Promise<number>} */
-function execute(name, args, env = {}) {
+/** @param {string} program @param {readonly string[]} args @param {Env} [env] @returns {Promise<number>} its exit code */
+function execute(program, args, env = {}) {
   return new Promise((resolve) => {
-    const child = spawn(path.resolve(bin, name), args, {
-      cwd: root,
+    const child = spawn(program, args, {
+      cwd: ROOT,
       stdio: ['ignore', 'inherit', 'inherit'],
       env: { ...process.env, ...env },
     });
     child.once('error', (error) => {
-      print(`${name}: ${error.message} (did npm ci run?)`);
+      print(`${program}: ${error.message}`);
       resolve(127);
     });
-    child.once('exit', (code, signal) => resolve(code ?? (signal === null ? 1 : 128)));
+    child.once('exit', (code) => resolve(code ?? 128));
   });
 }
 
@@ -174,9 +200,9 @@ function nodeIsSupported(version) {
   return major > NODE_MIN[0] || (major === NODE_MIN[0] && minor >= NODE_MIN[1]);
 }
 
-/** @param {Tally} tally */
-function summary({ passed, failed, skipped }) {
-  return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
+/** @param {string} title */
+function heading(title) {
+  print(`\n== ${title} `.padEnd(100, '='));
 }
 
 /** @param {string} line */

@@ -3,12 +3,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { cpus, release, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 
+import { howToInstall, provide } from '../engine/system-packages.mjs';
 import { CONTENDERS, contenderNamed } from './contenders/list.mjs';
 import { generate } from './generator.mjs';
 import { KEY_COUNT } from './keys.mjs';
 import { publish } from './publish.mjs';
 import { busyShare, report } from './report.mjs';
-import { install } from './requirements.mjs';
 import { WORKLOADS } from './workloads.mjs';
 
 /**
@@ -100,7 +100,9 @@ async function measureAll() {
   const names = flags.workloads.split(',');
   const unknown = names.find((name) => !WORKLOADS.some((each) => each.name === name));
   if (unknown !== undefined) throw new Error(`no workload ${unknown}`);
-  install(chosen.flatMap(({ contender }) => contender.requires));
+  const required = chosen.flatMap(({ contender }) => contender.requires);
+  const missing = await provide(required, (line) => process.stderr.write(`${line}\n`));
+  if (missing.length > 0) throw new Error(`${howToInstall(missing)} Or choose other --contenders.`);
   const repeats = Number(flags.repeats);
   /** @type {Sample[]} */
   const samples = [];

@@ -6,9 +6,9 @@ import { attempt, CommandFailed, linesOf, run } from './command.mjs';
 
 /**
  * @typedef {object} Requirement
- * @property {string} program
+ * @property {string} program its name, or the absolute path of a file that shows that the packages are installed
  * @property {readonly string[]} packages
- * @property {string} purpose
+ * @property {string} [purpose]
  * @property {boolean} [optional] only some faults need it
  */
 
@@ -34,7 +34,11 @@ export const DISK_TOOLS = [
 ];
 
 /** @type {Requirement} */
-const HAPROXY = { program: 'haproxy', packages: ['haproxy'], purpose: 'to lead clients to the right server' };
+export const HAPROXY = {
+  program: 'haproxy',
+  packages: ['haproxy'],
+  purpose: 'to lead clients to the right server',
+};
 
 /** @type {readonly Requirement[]} */
 export const POSTGRES_TOOLS = [
@@ -42,27 +46,6 @@ export const POSTGRES_TOOLS = [
   { program: 'patroni', packages: ['patroni'], purpose: 'to promote a standby' },
   HAPROXY,
 ];
-
-/** @type {readonly Requirement[]} */
-export const DEPLOY_TOOLS = [
-  { program: 'systemd-analyze', packages: ['systemd'], purpose: 'to run the unit of a node' },
-  { program: 'prometheus', packages: ['prometheus'], purpose: 'to read the metrics and test the alerts' },
-  ...POSTGRES_TOOLS,
-  { program: 'docker-compose', packages: ['docker-compose'], purpose: 'to start cluster/compose.yaml' },
-];
-
-/** @type {readonly Requirement[]} */
-export const ETCD_PROGRAMS = [
-  { program: 'etcdctl', packages: ['etcd-client'], purpose: 'to use a cluster as a client of etcd' },
-  { program: 'etcd', packages: ['etcd-server'], purpose: 'to compare answers with those of etcd' },
-];
-
-/** @type {Requirement} */
-export const BROWSER = {
-  program: 'chromium',
-  packages: ['chromium'],
-  purpose: 'to open the dashboard',
-};
 
 /** @type {readonly Requirement[]} */
 export const ENGINE_PROGRAMS = [
@@ -85,7 +68,7 @@ export function mayInstall() {
 export async function provide(requirements, print) {
   const wanted = missingOf(requirements);
   if (wanted.length === 0 || !mayInstall()) return wanted;
-  const packages = [...new Set(wanted.flatMap((each) => each.packages))];
+  const packages = packagesOf(wanted);
   print(`installing Debian packages: ${packages.join(' ')}`);
   // An old package list can contain versions that no longer exist. If the update fails, the old list is used.
   await attempt('apt-get', ['update', '-qq']);
@@ -106,6 +89,20 @@ export function inWords(missing) {
     .join('; ');
 }
 
+/** Returns a sentence that names the missing programs and says how to get them. @param {readonly Requirement[]} missing */
+export function howToInstall(missing) {
+  const programs = missing.map(({ program }) => program).join(', ');
+  const command = `apt-get install ${packagesOf(missing).join(' ')}`;
+  return mayInstall()
+    ? `Not found: ${programs}. \`${command}\` did not provide it.`
+    : `Not found: ${programs}. Put it on the PATH; on Debian: \`sudo ${command}\`.`;
+}
+
+/** @param {readonly Requirement[]} requirements */
+function packagesOf(requirements) {
+  return [...new Set(requirements.flatMap(({ packages }) => packages))];
+}
+
 /** @param {string} program @returns {string | null} its path */
 export function findProgram(program) {
   if (program === 'libfaketime') return findFaketime();
@@ -116,7 +113,7 @@ export function findProgram(program) {
     '/sbin',
     ...postgresFolders(),
   ];
-  return folders.map((folder) => path.join(folder, program)).find((file) => existsSync(file)) ?? null;
+  return folders.map((folder) => path.resolve(folder, program)).find((file) => existsSync(file)) ?? null;
 }
 
 /** Debian keeps the servers of each version of PostgreSQL outside of PATH. The newest is first. */

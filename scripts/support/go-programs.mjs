@@ -10,8 +10,8 @@ const DEBIAN_GOPATH = '/usr/share/gocode';
 
 /** The Debian packages that `buildGoProgram` needs, each with a file that shows that it is installed. */
 export const GO = [
-  { file: '/usr/bin/go', package: 'golang-go' },
-  { file: `${DEBIAN_GOPATH}/src/go.etcd.io/etcd/clientv3`, package: 'golang-etcd-server-dev' },
+  { program: 'go', packages: ['golang-go'] },
+  { program: `${DEBIAN_GOPATH}/src/go.etcd.io/etcd/clientv3`, packages: ['golang-etcd-server-dev'] },
 ];
 
 /**

@@ -1,6 +1,5 @@
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { BROWSER, findProgram, inWords, mayInstall, provide } from '../../scripts/engine/system-packages.mjs';
-import { report } from '../support/report.ts';
+import { findProgram } from '../../scripts/engine/system-packages.mjs';
 
 /** Prevents the browser's own network requests. */
 const QUIET = [
@@ -12,13 +11,8 @@ const QUIET = [
   '--disable-sync',
 ];
 
-/** Returns the reason if there is no browser. */
-export async function openBrowser(): Promise<Browser | string> {
-  const missing = await provide([BROWSER], report);
-  const executablePath = findProgram(BROWSER.program);
-  if (executablePath !== null) return await chromium.launch({ executablePath, args: QUIET });
-  const hint = mayInstall() ? 'apt-get could not install it' : 'install it, or run this as root on Debian';
-  return `missing: ${inWords(missing)}; ${hint}`;
+export async function openBrowser(): Promise<Browser> {
+  return await chromium.launch({ executablePath: findProgram('chromium') ?? 'chromium', args: QUIET });
 }
 
 /** Waits until the page shows the text. The page polls the nodes once a second. */

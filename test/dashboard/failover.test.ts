@@ -1,46 +1,34 @@
+/** @module-tag chromium */
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import path from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, onTestFinished, test, type TestContext } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { connect } from '../../src/client/index.ts';
 import { lineFor, newToken } from '../../src/server/access/tokens.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { planCluster } from '../support/cluster.ts';
-import { report } from '../support/report.ts';
 import { TestAuthority, writeKeys } from '../support/test-authority.ts';
 import { openBrowser, reads } from './browser.ts';
 
-/** The time limit for the first download. */
-const INSTALL_MS = 300_000;
-
-let opened: Browser | string = '';
+let browser: Browser;
 /** For all tests that need no special cluster. The last one of them kills its leader. */
 let cluster: Cluster;
 
 beforeAll(async () => {
-  opened = await openBrowser();
-  if (typeof opened === 'string') report(`skipped: ${opened}`);
-  else cluster = await Cluster.start();
-}, INSTALL_MS);
+  browser = await openBrowser();
+  cluster = await Cluster.start();
+});
 
 afterAll(async () => {
-  if (typeof opened === 'string') return;
-  await opened.close();
+  await browser.close();
   await cluster.dispose();
 });
 
-function browserFor({ skip }: TestContext): Browser {
-  return typeof opened === 'string' ? skip(opened) : opened;
-}
-
 /** Opens the page and records its errors, except those about unreachable nodes. */
-async function open(
-  browser: Browser,
-  url: string,
-): Promise<{ readonly page: Page; readonly complaints: string[] }> {
+async function open(url: string): Promise<{ readonly page: Page; readonly complaints: string[] }> {
   const page = await browser.newPage();
   onTestFinished(() => page.close());
   const complaints: string[] = [];
@@ -52,14 +40,13 @@ async function open(
   return { page, complaints };
 }
 
-test('keys can be found with the keyboard, and a value with HTML is shown as text', async (context) => {
-  const browser = browserFor(context);
+test('keys can be found with the keyboard, and a value with HTML is shown as text', async () => {
   await using db = await connect(cluster.endpoints);
   await db.put('page/<b>', '<img src=x onerror="document.title = 1">');
   const node = `http://${cluster.nodes[0]?.client}/`;
   // After this answer the node has the key, and the page needs no other request.
   await fetch(`${node}v1/kv/page`);
-  const { page, complaints } = await open(browser, node);
+  const { page, complaints } = await open(node);
   await page.focus('#prefix');
   await page.keyboard.type('page/');
   await page.keyboard.press('Enter');
@@ -70,9 +57,8 @@ test('keys can be found with the keyboard, and a value with HTML is shown as tex
   expect(complaints).toEqual([]);
 });
 
-test('charts show the values at the cursor, and a period can be selected by dragging', async (context) => {
-  const browser = browserFor(context);
-  const { page, complaints } = await open(browser, `http://${cluster.nodes[0]?.client}/`);
+test('charts show the values at the cursor, and a period can be selected by dragging', async () => {
+  const { page, complaints } = await open(`http://${cluster.nodes[0]?.client}/`);
   await reads(page, /has led for (?:[1-9]\d s|\d+ min)/u, '.leads');
   const chart = page.locator('.u-over').first();
   await chart.scrollIntoViewIfNeeded();
@@ -89,8 +75,7 @@ test('charts show the values at the cursor, and a period can be selected by drag
   expect(complaints).toEqual([]);
 });
 
-test('a page of another origin cannot read from a node', async (context) => {
-  const browser = browserFor(context);
+test('a page of another origin cannot read from a node', async () => {
   const stranger = createServer((_, response) => void response.end('<title>stranger</title>')).listen(
     0,
     '127.0.0.1',
@@ -107,10 +92,9 @@ test('a page of another origin cannot read from a node', async (context) => {
   expect(told).toBe('refused');
 });
 
-test('when the node that served the page is killed, the page shows the next leader, and the old node when it returns', async (context) => {
-  const browser = browserFor(context);
+test('when the node that served the page is killed, the page shows the next leader, and the old node when it returns', async () => {
   const old = await cluster.leader();
-  const { page, complaints } = await open(browser, `http://${old.client}/`);
+  const { page, complaints } = await open(`http://${old.client}/`);
   await reads(page, 'Serves, and tolerates one more failure', '.headline');
   // On a busy machine, opening a page can delay the leader for long enough to cause an election.
   if ((await cluster.leader()) !== old) {
@@ -130,13 +114,12 @@ test('when the node that served the page is killed, the page shows the next lead
   await reads(page, 'Serves, and tolerates one more failure', '.headline');
 
   // A page that is opened now must also show earlier events.
-  const late = await open(browser, `http://${next.client}/`);
+  const late = await open(`http://${next.client}/`);
   await reads(late.page, `The leader ${old.id} was lost`, '#happenings');
   expect([...complaints, ...late.complaints]).toEqual([]);
 });
 
-test('with TLS, the page asks for a token, sends it to every node, and continues when its own node is killed', async (context) => {
-  const browser = browserFor(context);
+test('with TLS, the page asks for a token, sends it to every node, and continues when its own node is killed', async () => {
   await using secured = await planCluster();
   const { nodes, backend } = secured;
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));

@@ -1,3 +1,4 @@
+/** @module-tag etcd */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -10,7 +11,7 @@ import { expect, test } from 'vitest';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { quorate } from '../cli/cli-process.ts';
 import { type LocalNode, startCluster } from '../support/cluster.ts';
-import { requirePrograms, RunningEtcdctl } from './support/etcdctl.ts';
+import { RunningEtcdctl } from './support/etcdctl.ts';
 
 /** The groups of commands that the tests below run. */
 const TESTED = [
@@ -53,7 +54,6 @@ async function etcdctl(
   args: readonly string[],
   input = '',
 ): Promise<Ended> {
-  requirePrograms();
   const files = { cacert: 'ca.crt', cert: 'tls.crt', key: 'tls.key' };
   const tls =
     keys === null ? [] : Object.entries(files).map(([flag, file]) => `--${flag}=${path.join(keys, file)}`);

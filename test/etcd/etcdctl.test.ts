@@ -1,3 +1,4 @@
+/** @module-tag etcd */
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';

@@ -1,16 +1,19 @@
+/**
+ * @module-tag long
+ * @module-tag etcd
+ * @module-tag go
+ */
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
 import { expect, test } from 'vitest';
 
-import { install } from '../../scripts/bench/requirements.mjs';
-import { buildGoProgram, GO } from '../../scripts/support/go-programs.mjs';
+import { buildGoProgram } from '../../scripts/support/go-programs.mjs';
 import { EtcdProcess } from '../etcd/support/etcd-process.ts';
 import { startCluster } from '../support/cluster.ts';
 
 test('Kubernetes, Vault, Traefik and CoreDNS get the same answers from a follower as from etcd', async () => {
-  install([...GO, { file: '/usr/bin/etcd', package: 'etcd-server' }]);
   const replay = await buildGoProgram(path.join(import.meta.dirname, 'replay.go'));
   const answersOf = async ({ client }: { readonly client: string }): Promise<readonly string[]> =>
     (await promisify(execFile)(replay, [client])).stdout.trim().split('\n');

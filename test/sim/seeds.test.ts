@@ -1,11 +1,12 @@
 /**
  * Seeds that the unchanged code must pass. They are the same each time, so that a failure can be attributed to a change;
- * `quorate sim` uses new ones. All run in the same two processes, because V8 needs long to compile the simulator.
+ * `QUORATE_SEED` adds fresh ones. All run in the same two processes, because V8 needs long to compile the simulator.
  */
 import { afterAll, expect, inject, test } from 'vitest';
 import { SeedProcess, seedRange } from '../../scripts/planted/run-seeds.mjs';
 import type { Held, Job, Options } from '../../scripts/planted/run-seeds.mjs';
 import { HARM_KINDS, Tally } from '../../src/sim/index.ts';
+import { FRESH_SEED, runs } from '../support/runs.ts';
 import { REGRESSIONS } from './regressions.ts';
 import { TRIED_BUGS } from './tried-bugs.ts';
 
@@ -17,7 +18,18 @@ const LIGHT = jobs(1_001, 24, { minutes: MINUTES, load: 'light' });
 const EVERY_LEVEL = jobs(2_001, 8, { minutes: MINUTES, load: 'light', reads: 'every' });
 /** A load with requests of about 100 keys, clients that do not read, and full disks. */
 const HEAVY = jobs(3_005, 2, { minutes: MINUTES, load: 'heavy' });
-const REPEATED = jobs(1_001, 12, { minutes: 0.5, load: 'light' });
+const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
+/** The seeds of `npm test`. */
+const SHORT = [...FULL.slice(0, 1), ...LIGHT.slice(0, 6), ...EVERY_LEVEL.slice(0, 2)];
+const FRESH =
+  FRESH_SEED === null
+    ? []
+    : [
+        ...jobs(FRESH_SEED, 10, { minutes: MINUTES, load: 'heavy' }),
+        ...jobs(FRESH_SEED + 100, 20, { minutes: MINUTES }),
+        ...jobs(FRESH_SEED + 200, 90, { minutes: MINUTES, load: 'light', reads: 'every' }),
+      ];
+const LONG = { tags: ['long'] };
 
 function jobs(firstSeed: number, count: number, options: Options): readonly Job[] {
   return seedRange(firstSeed, count).map((seed) => ({ seed, ...options }));
@@ -55,11 +67,17 @@ function commandOf({ size, kinds, ...options }: Job): string {
   return `quorate sim${flags.map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`)).join('')}`;
 }
 
-test.concurrent.for(
-  [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL].map((job) => [commandOf(job), job] as const),
-)('%s passes', async ([, job]) => void passed.push(...(await pass(job))));
+for (const job of [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL]) {
+  test.concurrent(`${commandOf(job)} passes`, SHORT.includes(job) ? {} : LONG, async () => {
+    passed.push(...(await pass(job)));
+  });
+}
 
-test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', async (row) => {
+for (const job of FRESH) {
+  test.concurrent(`${commandOf(job)} passes`, LONG, async () => void (await pass(job)));
+}
+
+test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', LONG, async (row) => {
   const { found: _, ...job } = row;
   await pass(job);
 });
@@ -75,7 +93,7 @@ test('seeds have the same histories in another process and in the opposite order
   expect(new Set(there.map(({ result }) => result.hash)).size).toBe(REPEATED.length);
 });
 
-test('the seeds under light, full and heavy load meet every kind of fault', () => {
+test('the seeds under light, full and heavy load meet every kind of fault', LONG, () => {
   const tally = new Tally();
   for (const { result } of passed) tally.add(result);
   process.stdout.write(`${described(tally)}\n`);

@@ -24,7 +24,7 @@
  * @property {true} [isFloor] no store to choose, but a bound on what any could do; measured empty
  * @property {() => Promise<readonly string[]>} [generator] the command of a load generator of its own, instead of load.mjs
  *
- * @typedef {{ file: string, package: string }} Requirement a command or file, and the Debian package that brings it
+ * @typedef {import('../../engine/system-packages.mjs').Requirement} Requirement
  */
 import path from 'node:path';
 import { GO } from '../../support/go-programs.mjs';
@@ -60,22 +60,22 @@ export const CONTENDERS = {
   },
   etcd: {
     about: 'three nodes, native Go client',
-    requires: [{ file: '/usr/bin/etcd', package: 'etcd-server' }, ...GO],
+    requires: [{ program: '/usr/bin/etcd', packages: ['etcd-server'] }, ...GO],
     workloads: 'all',
     start: startEtcd,
     generator: etcdGenerator,
   },
   etcd3: {
     about: 'the same with the npm client `etcd3`: the watches of a JavaScript program',
-    requires: [{ file: '/usr/bin/etcd', package: 'etcd-server' }],
+    requires: [{ program: '/usr/bin/etcd', packages: ['etcd-server'] }],
     workloads: ['X1', 'X1b'],
     start: startEtcd,
   },
   zookeeper: {
     about: 'three nodes, linearizable gets as `sync` and `getData`',
     requires: [
-      { file: '/usr/bin/java', package: 'default-jre-headless' },
-      { file: '/usr/share/java/zookeeper.jar', package: 'zookeeper' },
+      { program: '/usr/bin/java', packages: ['default-jre-headless'] },
+      { program: '/usr/share/java/zookeeper.jar', packages: ['zookeeper'] },
     ],
     // ZooKeeper's watches report one change each, without values.
     workloads: ['W1', 'W2', 'W3', 'R1', 'R2', 'R3', 'M1', 'V1', 'F1', 'S1', 'B1', 'O1'],
@@ -84,13 +84,13 @@ export const CONTENDERS = {
   nats: {
     about:
       'JetStream key-value on three nodes; **does not sync each write**, reads do not contact a majority',
-    requires: [{ file: '/usr/sbin/nats-server', package: 'nats-server' }],
+    requires: [{ program: '/usr/sbin/nats-server', packages: ['nats-server'] }],
     workloads: ['W1', 'W2', 'W3', 'R1', 'R2', 'R3', 'M1', 'V1', 'F1', 'O1'],
     start: startNats,
   },
   redis: {
     about: 'one node, `appendfsync always`, not replicated',
-    requires: [{ file: '/usr/bin/redis-server', package: 'redis-server' }],
+    requires: [{ program: '/usr/bin/redis-server', packages: ['redis-server'] }],
     workloads: ['W1', 'W2', 'W3', 'R1', 'R2', 'M1', 'V1'],
     start: startRedis,
   },

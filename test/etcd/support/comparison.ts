@@ -5,7 +5,6 @@ import type { Json } from '../../../src/etcd/protobuf/types.ts';
 import type { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
 import { EtcdConnection, Refusal } from '../../support/etcd/connection.ts';
 import { DELETE, PUT, type Rpc } from '../../support/etcd/methods.ts';
-import { requirePrograms } from './etcdctl.ts';
 import { EtcdProcess } from './etcd-process.ts';
 import { Transcript } from './transcript.ts';
 
@@ -40,7 +39,6 @@ export class Comparison implements AsyncDisposable {
 
   /** Quorate has one node, because several keep records of their failovers among the keys. */
   static async start(): Promise<Comparison> {
-    requirePrograms();
     const [etcd, cluster] = await Promise.all([EtcdProcess.start(), Cluster.start({ nodes: 1 })]);
     return new Comparison(etcd, cluster);
   }

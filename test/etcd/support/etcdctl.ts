@@ -2,7 +2,6 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import { waitFor } from '../../../scripts/support/wait-for.mjs';
-import { ETCD_PROGRAMS, inWords, missingOf } from '../../../scripts/engine/system-packages.mjs';
 import type { LocalNode } from '../../support/cluster.ts';
 
 /** The arguments to reach these nodes. */
@@ -12,7 +11,6 @@ export function endpointsFor(nodes: readonly LocalNode[]): string {
 
 /** Returns what `etcdctl` prints. Rejects if it fails. */
 export async function etcdctl(nodes: readonly LocalNode[], ...args: readonly string[]): Promise<string> {
-  requirePrograms();
   const { stdout } = await promisify(execFile)('etcdctl', [endpointsFor(nodes), ...args], {
     env: ENVIRONMENT,
   });
@@ -21,19 +19,12 @@ export async function etcdctl(nodes: readonly LocalNode[], ...args: readonly str
 
 const ENVIRONMENT = { ...process.env, ETCDCTL_API: '3' };
 
-/** Throws if the programs of etcd are not installed. */
-export function requirePrograms(): void {
-  const missing = missingOf(ETCD_PROGRAMS);
-  if (missing.length > 0) throw new Error(`The tests with etcd's programs miss ${inWords(missing)}.`);
-}
-
 /** An `etcdctl` that runs until it is disposed of. */
 export class RunningEtcdctl implements Disposable {
   readonly #child: ChildProcess;
   output = '';
 
   constructor(nodes: readonly LocalNode[], ...args: readonly string[]) {
-    requirePrograms();
     const child = spawn('etcdctl', [endpointsFor(nodes), ...args], { env: ENVIRONMENT });
     for (const stream of [child.stdout, child.stderr])
       stream.setEncoding('utf8').on('data', (text: string) => {

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { runs } from '../../support/runs.ts';
 
 import type { Reaction } from './model-node.ts';
 import { Run } from './run.ts';
@@ -64,7 +65,7 @@ test('under any node and network faults, each request settles once in time, no w
         again += run.resends;
       },
     ),
-    { numRuns: 400 },
+    { numRuns: runs(400) },
   );
   // Ensures that the runs had enough requests to test anything.
   expect(sent).toBeGreaterThan(1_000);

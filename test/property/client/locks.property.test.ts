@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { connect, QuorateError, type Db, type Hold } from '../../../src/client/index.ts';
 import { standing, traces } from '../../support/lines.ts';
 import { StoreNode } from '../../unit/client/store-node.ts';
+import { runs } from '../../support/runs.ts';
 
 const LINE = '~lock/jobs#';
 const PLACES_MAX = 6;
@@ -90,6 +91,6 @@ test('while clients request a lock, give up and die, the first in the queue hold
       expect(line.tokens).toEqual([...new Set(line.tokens)].toSorted((a, b) => a - b));
       expect(await traces(db)).toEqual([]);
     }),
-    { numRuns: 30 },
+    { numRuns: runs(30) },
   );
 });

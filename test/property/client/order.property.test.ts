@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { runs } from '../../support/runs.ts';
 
 import { OrderedRun, type Event } from './ordered-run.ts';
 
@@ -42,7 +43,7 @@ test('writes of one key keep their order, and none is left waiting when the clus
         applied += run.applied;
       },
     ),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
   expect(applied).toBeGreaterThan(1_000);
 });

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { WatchNews } from '../../../src/client/engine/state/open-watch.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { EngineBench, nodeAt } from '../../unit/client/engine-bench.ts';
+import { runs } from '../../support/runs.ts';
 import { WatchingNode, type History } from './watching-node.ts';
 
 const ADDRESSES = ['a:1', 'b:1', 'c:1'];
@@ -161,7 +162,7 @@ test('a watch receives the whole history despite all faults: without gaps or rep
         told += heard.length;
       },
     ),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
   // Ensures that the faults have interrupted the watch often enough.
   expect(attachments).toBeGreaterThan(300);

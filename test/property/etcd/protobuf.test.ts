@@ -9,6 +9,7 @@ import { WatchRequest, WatchResponse } from '../../../src/etcd/schema/watch.ts';
 import { anyRequests } from '../../support/etcd/any-question.ts';
 import { damaged, damages } from '../../support/damage.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
+import { runs } from '../../support/runs.ts';
 
 const TYPES: readonly MessageType<unknown>[] = [
   TxnRequest,
@@ -37,7 +38,7 @@ test('any bytes are decoded to a message or refused as malformed', () => {
     fc.property(fc.constantFrom(...TYPES), fc.uint8Array({ maxLength: 60 }), (type, data) => {
       if (isMessage(type, data)) messages += 1;
     }),
-    { numRuns: 20_000 },
+    { numRuns: runs(20_000) },
   );
   expect(messages).toBeGreaterThan(0);
 });
@@ -50,6 +51,6 @@ test('a transaction is unchanged by encoding and decoding, and a damaged one is 
       expect(TxnRequest.encode(TxnRequest.fromJson(TxnRequest.toJson(txn)))).toEqual(data);
       isMessage(TxnRequest, damaged(data, list));
     }),
-    { numRuns: 3_000 },
+    { numRuns: runs(3_000) },
   );
 });

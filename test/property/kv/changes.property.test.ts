@@ -5,6 +5,7 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import { inRange, keyText, textBytes, textRange } from '../../../src/kv/tables/key-text.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { request } from '../../unit/kv/store.ts';
+import { runs } from '../../support/runs.ts';
 import { anyOperation, anyRange } from './arbitraries.ts';
 import { type Event, Model } from './model.ts';
 
@@ -63,6 +64,6 @@ test('changes can be read from any revision in the history, in pages of any size
         .map((event) => plainEvent(event, model));
       expect(readFrom(machine, from, pieces, (text) => inRange(text, range))).toEqual(expected);
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
 });

@@ -5,6 +5,7 @@ import { createStateMachine, type StateCapture, type StateMachine } from '../../
 import { MemoryBlocks } from '../../../src/sim/disk/index.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateStream } from '../../support/state-stream.ts';
+import { runs } from '../../support/runs.ts';
 import { answersOf } from './all-answers.ts';
 import { anyTurns, LIMITS, RecordedLog } from './recorded-log.ts';
 
@@ -46,7 +47,7 @@ test('the memory limit for values does not affect answers, digests or snapshots'
       coldReads += machine.values.coldReads;
       expect(cold.size === 0).toBe(machine.values.coldBytes === 0);
     }),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
   expect(coldReads).toBeGreaterThan(1_000);
 });

@@ -14,6 +14,7 @@ import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyKey, anyLimits, anyOperation, anyScan } from './arbitraries.ts';
 import { Model } from './model.ts';
 import type { PageLimits, Request } from '../../../src/kv/contract/request.ts';
+import { runs } from '../../support/runs.ts';
 
 const anyHistory = fc.array(anyOperation, { minLength: 10, maxLength: 60 });
 
@@ -84,7 +85,7 @@ test('every revision from the floor on remains readable and unchanged by later w
         }
       },
     ),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
 });
 
@@ -101,7 +102,7 @@ test('a revision below the floor or above the current one is refused with the va
         expect(result).toEqual({ type: 'failure', failure });
       } else expect(result.type).toBe('past');
     }),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
 });
 
@@ -126,7 +127,7 @@ test('replies and digests do not depend on when history is cleaned up, and the c
       model.apply(0, operations);
       expect(never.history.eventCount).toBeLessThanOrEqual(model.eventsOf(model.revision));
     }),
-    { numRuns: 100 },
+    { numRuns: runs(100) },
   );
 });
 
@@ -170,6 +171,6 @@ test('a read in steps during cleanup returns the same as a read in one step', ()
         expect(readSlowly(ended(operations), query, limits, eventsMax)).toEqual(expected);
       }
     }),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
 });

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { ITEM_MAX, KeyDirectory } from '../../../src/kv/tables/key-directory.ts';
+import { runs } from '../../support/runs.ts';
 
 /** About twenty for each part of the directory, so that hashes collide, and parts grow and shrink. */
 const KEYS = 5_000;
@@ -31,7 +32,7 @@ test('a key directory returns the same as a Map after any insertions and deletio
         expectSame(directory, there);
       },
     ),
-    { numRuns: 20 },
+    { numRuns: runs(20) },
   );
 });
 

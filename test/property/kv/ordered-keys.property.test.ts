@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 
 import type { TextRange } from '../../../src/kv/tables/key-text.ts';
 import { OrderedKeys } from '../../../src/kv/tables/ordered-keys.ts';
+import { runs } from '../../support/runs.ts';
 
 /** Small chunks, so that a few dozen keys split and merge them often. */
 const CHUNK_KEYS_MAX = 6;
@@ -49,7 +50,7 @@ test('ordered keys behave like a sorted array, and the number of chunks stays sm
         expect(keys.chunkCount).toBeLessThanOrEqual((4 * naive.length) / CHUNK_KEYS_MAX + 1);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: runs(500) },
   );
 });
 

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { SequenceMap } from '../../../src/kv/tables/sequence-map.ts';
+import { runs } from '../../support/runs.ts';
 
 interface Item {
   readonly step: number;
@@ -44,7 +45,7 @@ test('a SequenceMap returns the same as a Map after any operations, and iterates
       for (const number of model.keys()) map.delete(number);
       expectSame(map, new Map());
     }),
-    { numRuns: 100 },
+    { numRuns: runs(100) },
   );
 });
 

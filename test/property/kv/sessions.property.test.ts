@@ -5,6 +5,7 @@ import { createStateMachine, type SessionLimits } from '../../../src/kv/index.ts
 import { SessionModel } from './session-model.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
 import type { Request } from '../../../src/kv/contract/request.ts';
+import { runs } from '../../support/runs.ts';
 
 const LIMITS: SessionLimits = {
   sessionsMax: 3,
@@ -38,7 +39,7 @@ test('sessions give the same replies and digest as a model that uses linear sear
         }
       },
     ),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
 });
 
@@ -73,6 +74,6 @@ test('requests that arrive repeatedly, late and out of order have the same effec
       const values = replies.map((reply) => (reply.type === 'increment' ? reply.value : 0n));
       expect(values.toSorted((left, right) => Number(left - right)).at(-1)).toBe(BigInt(sum));
     }),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });

@@ -11,6 +11,7 @@ import {
 import { StateRowReader } from '../../../src/wire/snapshots/state-codec.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateStream } from '../../support/state-stream.ts';
+import { runs } from '../../support/runs.ts';
 import { answersOf } from './all-answers.ts';
 import { anyTurns, LIMITS, RecordedLog, type Turn } from './recorded-log.ts';
 
@@ -72,6 +73,6 @@ test('a restored state equals the captured one, whatever was applied while it wa
       expect([...answersOf(machine)].map(plainBytes)).toEqual([...answersOf(log.machine)].map(plainBytes));
       expect(machine.history.eventCount).toBe(log.machine.history.eventCount);
     }),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
 });

@@ -15,6 +15,7 @@ import { anyKey, anyLimits, anyOperation, anyRange, anyScan, anyTimelessOperatio
 import { compare } from './model-judgement.ts';
 import { Model } from './model.ts';
 import type { PageLimits, Request } from '../../../src/kv/contract/request.ts';
+import { runs } from '../../support/runs.ts';
 
 const anyEntry = fc.record({
   clusterTimeMs: fc.nat({ max: 50 }),
@@ -61,7 +62,7 @@ test('any operations give the same replies, records and digest as a simple array
         expect(machine.digest()).toBe(model.digest());
       }
     }),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 
@@ -93,7 +94,7 @@ test('every read, with all options and page sizes, returns the same as filtering
         }
       },
     ),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 
@@ -103,7 +104,7 @@ test('a get of any list of keys returns the same records as the model, regardles
       const result = machine.query({ type: 'get', keys }, { pageRecordsMax: 1, pageBytesMax: 1 });
       expect(result).toEqual({ type: 'get', records: keys.map((each) => model.get(each)) });
     }),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 
@@ -113,7 +114,7 @@ test('paging in either direction returns every record of the range once and in o
       const expected = reverse ? model.within(whole).toReversed() : model.within(whole);
       expect(readAll(machine, whole, reverse, page)).toEqual(expected);
     }),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 
@@ -147,7 +148,7 @@ test('the same requests give the same replies and the same digest, however they 
         expect(replay(operations, first)).toEqual(replay(operations, second));
       },
     ),
-    { numRuns: 150 },
+    { numRuns: runs(150) },
   );
 });
 

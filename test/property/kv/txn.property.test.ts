@@ -7,6 +7,7 @@ import { checkTxn } from '../../../src/wire/operations/txn-check.ts';
 import { anyOperation, anyReadTxn, anyTxn } from './arbitraries.ts';
 import { Model } from './model.ts';
 import type { Request } from '../../../src/kv/contract/request.ts';
+import { runs } from '../../support/runs.ts';
 
 const PAGE = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
 const anyHistory = fc.array(anyOperation, { maxLength: 15 });
@@ -32,7 +33,7 @@ test('a transaction creates one revision or none, and a failed one changes nothi
         }
       }
     }),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 
@@ -49,7 +50,7 @@ test('a read-only transaction gives the same result whether it runs as a query o
       const { revision } = machine;
       expect(reply).toEqual(answer.type === 'failure' ? { ...answer, revision } : answer);
     }),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 
@@ -71,7 +72,7 @@ test('a transaction that passes validation never fails with DUPLICATE_KEY when i
       const failed = reply?.type === 'failure' && reply.failure.code === 'TXN_FAILED' ? reply.failure : null;
       expect(failed?.cause.code).not.toBe('DUPLICATE_KEY');
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
   expect(passed).toBeGreaterThan(50);
 });

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 
 import { createStateMachine, type Operation, type Reply, type StateMachine } from '../../../src/kv/index.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
+import { runs } from '../../support/runs.ts';
 import { answersOf, numbersOf } from './all-answers.ts';
 import { anyTurns, LIMITS, RecordedLog, type Turn } from './recorded-log.ts';
 
@@ -68,7 +69,7 @@ test('applying an entry in steps, with queries in between, gives the same result
       expect(idle.digest()).toBe(busy.digest());
       expect(plainBytes(said)).toEqual(plainBytes(log.saidAfter(0).map(({ replies }) => replies)));
     }),
-    { numRuns: 50 },
+    { numRuns: runs(50) },
   );
   expect(unfinished).toBeGreaterThan(100);
 });

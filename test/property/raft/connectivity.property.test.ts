@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { MemberId, Membership, Message } from '../../../src/raft/index.ts';
 import { allLinks, hasHub, link, star } from '../../support/connectivity.ts';
 import type { Links } from '../../support/connectivity.ts';
+import { runs } from '../../support/runs.ts';
 import { Disk } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { nodeId } from './ids.ts';
@@ -10,7 +11,7 @@ import { optionsOf } from './mood.ts';
 import { Random } from './random.ts';
 import { SimulatedNode, type World } from './simulated-node.ts';
 
-const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 120);
+const SEEDS = Number(process.env['RAFT_SEEDS'] ?? runs(120));
 const FIRST_SEED = Number(process.env['RAFT_FIRST_SEED'] ?? 1);
 const E_MS = 600;
 

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { report } from '../../support/report.ts';
+import { runs } from '../../support/runs.ts';
 import { type Circumstances, simulate, type Summary } from './simulation.ts';
 
-const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 120);
+const SEEDS = Number(process.env['RAFT_SEEDS'] ?? runs(120));
 const FIRST_SEED = Number(process.env['RAFT_FIRST_SEED'] ?? 1);
 const TRACE_LINES = 120;
 

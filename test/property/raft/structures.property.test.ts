@@ -7,9 +7,10 @@ import { TermRuns } from '../../../src/raft/log/term-runs.ts';
 import { Window } from '../../../src/raft/state/window.ts';
 import { WriteQueue } from '../../../src/raft/log/write-queue.ts';
 import type { Entry } from '../../../src/raft/index.ts';
+import { runs } from '../../support/runs.ts';
 import { nodeId } from './ids.ts';
 
-const RUNS = { numRuns: 1_000 };
+const RUNS = { numRuns: runs(1_000) };
 
 /** A change of a log: appends entries, possibly with a later term, or truncates or compacts it. */
 const logChange = fc.oneof(
@@ -23,43 +24,43 @@ test('run-length encoded terms match a plain list of terms after any appends, tr
     fc.property(fc.array(logChange, { maxLength: 12 }), (changes) => {
       const list: number[] = [];
       let base = 0;
-      let runs = new TermRuns({ index: 0, term: 0 }, [], 0);
+      let termRuns = new TermRuns({ index: 0, term: 0 }, [], 0);
       for (const change of changes) {
         if ('cut' in change) {
           const from = Math.max(change.cut, base + 1);
           list.length = Math.min(list.length, from - 1);
-          runs.truncateFrom(from);
+          termRuns.truncateFrom(from);
         } else if ('compact' in change) {
           base = Math.max(base, Math.min(change.compact, list.length));
-          runs.compact(base);
+          termRuns.compact(base);
         } else {
           const term = (list.at(-1) ?? 1) + change.later;
           for (let i = 0; i < change.append; i += 1) {
             list.push(term);
-            runs.append(term);
+            termRuns.append(term);
           }
         }
-        agree(runs, list, base);
-        runs = new TermRuns({ index: base, term: list[base - 1] ?? 0 }, runsOf(list, base), list.length);
-        agree(runs, list, base);
+        agree(termRuns, list, base);
+        termRuns = new TermRuns({ index: base, term: list[base - 1] ?? 0 }, runsOf(list, base), list.length);
+        agree(termRuns, list, base);
       }
     }),
     RUNS,
   );
 });
 
-function agree(runs: TermRuns, list: readonly number[], base: number): void {
-  expect(runs.lastIndex).toBe(list.length);
-  expect(runs.lastTerm).toBe(list.at(-1) ?? 0);
-  expect(runs.base).toEqual({ index: base, term: list[base - 1] ?? 0 });
+function agree(termRuns: TermRuns, list: readonly number[], base: number): void {
+  expect(termRuns.lastIndex).toBe(list.length);
+  expect(termRuns.lastTerm).toBe(list.at(-1) ?? 0);
+  expect(termRuns.base).toEqual({ index: base, term: list[base - 1] ?? 0 });
   for (let index = 0; index <= list.length + 1; index += 1) {
     const known = index >= base && index <= list.length;
     const expected = known ? (list[index - 1] ?? 0) : null;
-    if (runs.termAt(index) !== expected)
-      expect({ index, term: runs.termAt(index) }).toEqual({ index, term: expected });
+    if (termRuns.termAt(index) !== expected)
+      expect({ index, term: termRuns.termAt(index) }).toEqual({ index, term: expected });
     for (let term = 0; term <= (list.at(-1) ?? 0); term += 1) {
       const at = list.findLastIndex((each, place) => place < index && each <= term) + 1;
-      const found = runs.lastWithTermAtMost(index, term);
+      const found = termRuns.lastWithTermAtMost(index, term);
       const wanted = at < base ? null : { index: at, term: list[at - 1] ?? 0 };
       if (found?.index !== wanted?.index || found?.term !== wanted?.term)
         expect({ index, term, found }).toEqual({ index, term, found: wanted });
@@ -100,7 +101,7 @@ test('the write queue reports an entry as durable only if the disk contains its 
       model.check();
       expect(model.queue.durable.index).toBe(model.log.length);
     }),
-    { numRuns: 5_000 },
+    { numRuns: runs(5_000) },
   );
 });
 

@@ -14,6 +14,7 @@ import { lineOf, ticketKey } from '../../../src/wire/keys/ticket-prefixes.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench } from '../../unit/server/loop-bench.ts';
 import { anyKey, anyOperation, anyRange, anyReadTxn, anyScan, LEASES } from '../kv/arbitraries.ts';
+import { runs } from '../../support/runs.ts';
 
 /** The connections of `token:1` and `token:2`. The second may do everything. */
 const APP = 1;
@@ -202,7 +203,7 @@ test('a caller receives nothing that depends on keys it may not read, and change
         }
       },
     ),
-    { numRuns: 100 },
+    { numRuns: runs(100) },
   );
   expect([...seen]).toEqual(expect.arrayContaining(['written', 'answer', 'events', 'failed']));
 });

@@ -13,6 +13,7 @@ import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import { type Need, needsOf, needsOfQuery } from '../../../src/server/authorization/needs.ts';
 import { anyKey, anyOperation, anyReadTxn, anyScan } from '../kv/arbitraries.ts';
+import { runs } from '../../support/runs.ts';
 
 const APP = 'cert:app';
 const OTHER = 'cert:other';
@@ -122,7 +123,7 @@ test('reads and writes affect only the ranges that the rules allow', () => {
         );
       },
     ),
-    { numRuns: 700 },
+    { numRuns: runs(700) },
   );
   expect(allowed).toBeGreaterThan(3_000);
 });

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FairQueue, type FairQueueOptions } from '../../../src/server/writes/fair-queue.ts';
+import { runs } from '../../support/runs.ts';
 
 interface Item {
   readonly owner: number;
@@ -172,7 +173,7 @@ test.each([
         const comparison = new Comparison(options);
         for (const each of history) comparison.do(each);
       }),
-      { numRuns: 1_000 },
+      { numRuns: runs(1_000) },
     );
   },
 );
@@ -187,6 +188,6 @@ test('a long queue without cancelled requests returns the same items as a simple
       }
       for (const each of history) comparison.do(each);
     }),
-    { numRuns: 100 },
+    { numRuns: runs(100) },
   );
 });

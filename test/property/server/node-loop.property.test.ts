@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { runs } from '../../support/runs.ts';
 import { simulate, type Summary } from './cluster.ts';
 
-const SEEDS = Number(process.env['SERVER_SEEDS'] ?? 80);
+const SEEDS = Number(process.env['SERVER_SEEDS'] ?? runs(80));
 const FIRST_SEED = Number(process.env['SERVER_FIRST_SEED'] ?? 1);
 const TRACE_LINES = 200;
 

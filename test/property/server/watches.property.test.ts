@@ -10,6 +10,7 @@ import { plainBytes } from '../../support/plain-bytes.ts';
 import { WatchBench } from '../../unit/server/watches/watcher.ts';
 import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
 import { type Event, Model } from '../kv/model.ts';
+import { runs } from '../../support/runs.ts';
 
 /**
  * Either the smallest possible amount per turn, so that a few changes already are a large revision, or the amount
@@ -206,5 +207,5 @@ test('each watch receives every change in its range once and in order, and progr
     costs.pace = pace;
     play(each);
   });
-  fc.assert(property, { numRuns: 150 });
+  fc.assert(property, { numRuns: runs(150) });
 });

@@ -10,7 +10,10 @@ async function sim(line: string) {
   return { code, out: io.said.out(), err: io.said.err() };
 }
 
-test('a seed without violations exits with 0; the JSON has a line per seed and a total', LONG, async () => {
+test('a seed without violations exits with 0; the JSON has a line per seed and a total', {
+  ...LONG,
+  tags: ['long'],
+}, async () => {
   const { code, out } = await sim('--seed 4 --minutes 0.1 --twice -o json');
   const lines = out
     .trimEnd()

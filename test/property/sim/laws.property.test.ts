@@ -5,9 +5,10 @@ import type { Observation, ObservationType } from '../../../src/sim/laws/model/l
 import { report } from '../../support/report.ts';
 import { nodeId } from '../raft/ids.ts';
 import { type Observer, simulate } from '../raft/simulation.ts';
+import { runs } from '../../support/runs.ts';
 import { testOverTrials } from '../../support/trials.ts';
 
-const SEEDS = Number(process.env['LAW_SEEDS'] ?? 30);
+const SEEDS = Number(process.env['LAW_SEEDS'] ?? runs(30));
 const FIRST_SEED = Number(process.env['LAW_FIRST_SEED'] ?? 1);
 /**
  * Some seeds send one entry per message and reorder messages. Then most messages of a window of 64 are refused and

@@ -4,6 +4,7 @@ import type { LogStore } from '../../../src/storage/index.ts';
 import { SLOT_BYTES, WATERMARK_FILE } from '../../../src/storage/log/watermark-slots.ts';
 import { type MemoryDisk, turn } from '../../unit/storage/memory-disk.ts';
 import { freshDisk, openOn } from '../../unit/storage/memory-log.ts';
+import { runs } from '../../support/runs.ts';
 import { anyStep, apply, EMPTY, type Model, modelOf, type Step, writeFor } from './model.ts';
 
 type Action =
@@ -126,7 +127,7 @@ describe('after a crash at any moment', () => {
           }
         }
       }),
-      { numRuns: 60 },
+      { numRuns: runs(60) },
     );
   });
 });

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 
 import { openLevelEngine } from '../../../src/storage/disk/level-engine.ts';
 import { readDatabase } from '../../../src/storage/level-files/read-database.ts';
+import { runs } from '../../support/runs.ts';
 
 const key = fc.integer({ min: 0, max: 40 }).map((number) => Buffer.from(`key ${number}`));
 /** Some values are repetitive, so that Snappy compresses them, and some are larger than a block of a log. */
@@ -53,6 +54,6 @@ test('reading the files of a database directly returns the same as LevelDB', asy
         }
       },
     ),
-    { numRuns: 15 },
+    { numRuns: runs(15) },
   );
 });

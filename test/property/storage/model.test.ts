@@ -7,6 +7,7 @@ import { encodeEntries } from '../../../src/wire/log/entry-codec.ts';
 import { crashCopy, type OpenedLog, openLogIn, temporaryFolder } from '../../unit/storage/fixtures.ts';
 import { MEMBERS, readEntries, wholeLog, written } from '../../unit/storage/log-calls.ts';
 import { fetchSnapshot, makeSnapshot, snapshotAt } from '../../unit/storage/snapshot-calls.ts';
+import { runs } from '../../support/runs.ts';
 import {
   anew,
   anyStep,
@@ -128,7 +129,7 @@ describe('a log on LevelDB', () => {
           await life.pause(pause);
         }
       }),
-      { numRuns: 25, examples: [[many]] },
+      { numRuns: runs(25), examples: [[many]] },
     );
     expect(compacted).toBeGreaterThan(2);
   });
@@ -163,7 +164,7 @@ describe('a log on LevelDB', () => {
         expect(found.at(-1)?.index).toBeLessThanOrEqual(to);
       }),
       {
-        numRuns: 200,
+        numRuns: runs(200),
         // Also continues after the end of the last part, and without any space.
         examples: [[[1, 2, 6_000]], [[4, 0, 0]]],
       },

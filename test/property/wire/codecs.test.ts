@@ -14,6 +14,7 @@ import { clientMessage, serverMessage, watchEvent } from '../../support/arbitrar
 import { peerMessage } from '../../support/arbitraries/peer-messages.ts';
 import { damaged, damages } from '../../support/damage.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
+import { runs } from '../../support/runs.ts';
 
 const LIMITS = { frameBytesMax: 1024 * 1024 };
 
@@ -30,7 +31,7 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
         fc.property(fc.array(message, { maxLength: 6 }), (messages) => {
           expect(plainBytes(decode(encode(messages)))).toEqual({ ok: true, value: messages });
         }),
-        { numRuns: 1_000 },
+        { numRuns: runs(1_000) },
       );
     });
 
@@ -42,7 +43,7 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
           if (decoded.ok) expect(plainBytes(decode(encode(decoded.value)))).toEqual(plainBytes(decoded));
           else expect(decoded.reason).not.toBe('');
         }),
-        { numRuns: 3_000 },
+        { numRuns: runs(3_000) },
       );
     });
 
@@ -56,7 +57,7 @@ function codecSuite<T>(title: string, { message, encode, decode }: Codec<T>): vo
           const decoded = decode(Uint8Array.from(spliced));
           if (decoded.ok) expect(plainBytes(decode(encode(decoded.value)))).toEqual(plainBytes(decoded));
         }),
-        { numRuns: 3_000 },
+        { numRuns: runs(3_000) },
       );
     });
   });

@@ -13,6 +13,7 @@ import { operation } from '../../support/arbitraries/operations.ts';
 import { entries } from '../../support/arbitraries/peer-messages.ts';
 import { damaged, damages } from '../../support/damage.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
+import { runs } from '../../support/runs.ts';
 
 /** The length of an envelope without requests. */
 const HEADER_BYTES = 18;
@@ -25,7 +26,7 @@ describe('an operation', () => {
         const decoded = decodeOperation(encodeOperation(op), LIMITS);
         expect(plainBytes(decoded)).toEqual({ ok: true, value: op });
       }),
-      { numRuns: 1_000 },
+      { numRuns: runs(1_000) },
     );
   });
 
@@ -37,7 +38,7 @@ describe('an operation', () => {
         if (decoded.ok) expect(plainBytes(encodeOperation(decoded.value))).toEqual(bytes);
         else expect(decoded.message).not.toBe('');
       }),
-      { numRuns: 3_000 },
+      { numRuns: runs(3_000) },
     );
   });
 });
@@ -48,7 +49,7 @@ describe('entries', () => {
       fc.property(entries, (list) => {
         expect(decodeEntries(encodeEntries(list))).toEqual(list);
       }),
-      { numRuns: 1_000 },
+      { numRuns: runs(1_000) },
     );
   });
 
@@ -59,7 +60,7 @@ describe('entries', () => {
         const decoded = decodeEntries(bytes);
         if (decoded !== null) expect(encodeEntries(decoded)).toEqual(bytes);
       }),
-      { numRuns: 3_000 },
+      { numRuns: runs(3_000) },
     );
   });
 });
@@ -92,7 +93,7 @@ describe('an envelope', () => {
         }));
         expect(plainBytes(decodeEnvelope(data))).toEqual({ clusterTimeMs, requests: expected });
       }),
-      { numRuns: 1_000 },
+      { numRuns: runs(1_000) },
     );
   });
 });

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { packFrame, unpackFrame } from '../../support/any-frame.ts';
 import type { Wire } from '../../../src/wire/frames/wire.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
+import { runs } from '../../support/runs.ts';
 
 /** Another implementation, configured for the types that a frame can contain. */
 const other = new Packr({
@@ -44,6 +45,6 @@ it('values are encoded exactly as by another implementation, and can be read bac
       expect(Buffer.from(frame).toString('hex')).toBe(Buffer.from(other.pack(messages)).toString('hex'));
       expect(plainBytes(unpackFrame(frame, LIMITS))).toEqual({ ok: true, value: messages });
     }),
-    { numRuns: 5_000 },
+    { numRuns: runs(5_000) },
   );
 });

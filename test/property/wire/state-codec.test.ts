@@ -7,6 +7,7 @@ import { stateRows } from '../../support/arbitraries/state-rows.ts';
 import { damaged, damages } from '../../support/damage.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { stateChunks, stateStream } from '../../support/state-stream.ts';
+import { runs } from '../../support/runs.ts';
 
 /** `cuts` contains the lengths of the chunks, and is repeated. An incomplete row at the end is not returned. */
 function read(stream: Uint8Array, cuts: readonly number[]): { rows: readonly StateRow[]; isDone: boolean } {
@@ -28,7 +29,7 @@ it('the rows of a snapshot are unchanged by encoding and decoding, wherever the 
     fc.property(stateRows, cuts, (rows, lengths) => {
       expect(plainBytes(read(stateStream(rows), lengths))).toEqual({ rows, isDone: true });
     }),
-    { numRuns: 1_000 },
+    { numRuns: runs(1_000) },
   );
 });
 
@@ -40,7 +41,7 @@ it('a snapshot stream that is cut into chunks of any size joins to the same byte
       expect(new Set(chunks.slice(0, -1).map(({ length }) => length)).size).toBeLessThanOrEqual(1);
       expect(chunks.at(-1)?.length).toBeLessThan(chunkBytes);
     }),
-    { numRuns: 1_000 },
+    { numRuns: runs(1_000) },
   );
 });
 
@@ -62,7 +63,7 @@ it('a damaged stream is refused as corrupt or as another format, or its rows are
     fc.property(stateRows, damages, cuts, (rows, list, lengths) => {
       codes.add(flawOf(damaged(stateStream(rows), list), lengths));
     }),
-    { numRuns: 5_000 },
+    { numRuns: runs(5_000) },
   );
   expect(codes).toEqual(new Set([null, 'CORRUPT', 'FORMAT_UNSUPPORTED']));
 });
@@ -75,6 +76,6 @@ it('arbitrary bytes are refused as corrupt or as another format, or decode to va
       expect([null, 'CORRUPT']).toContain(flawOf(begun, lengths));
       expect([null, 'CORRUPT', 'FORMAT_UNSUPPORTED']).toContain(flawOf(bytes, lengths));
     }),
-    { numRuns: 3_000 },
+    { numRuns: runs(3_000) },
   );
 });

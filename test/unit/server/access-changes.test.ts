@@ -278,7 +278,7 @@ test('wrong credentials are counted, and many of them cause one log line', async
   expect(Object.fromEntries(node.access.unauthenticated())).toEqual({ token: 20, certificate: 1, none: 1 });
 });
 
-test('300 idle connections to a node with TLS do not block health checks', async () => {
+test('300 idle connections to a node with TLS do not block health checks', { tags: ['linux'] }, async () => {
   await using node = await openPorts('idle');
   const idle: Socket[] = [];
   for (let count = 0; count < 300; count += 1) {

@@ -314,7 +314,9 @@ test('connections without a first frame are limited in number', async () => {
   socket.terminate();
 });
 
-test('idle connections from one address do not block new ones, and do not close those of another address', async () => {
+test('idle connections from one address do not block new ones, and do not close those of another address', {
+  tags: ['linux'],
+}, async () => {
   await using port = await open({
     limits: { silentMax: 8 },
     onRequest: (_, response) => response.end('here'),

@@ -92,7 +92,9 @@ function graphsOfThree(): readonly Links[] {
 const LONG = { timeout: 240_000 };
 
 describe('a cluster has one stable leader and serves clients within four election timeouts', LONG, () => {
-  test('in every graph of three nodes in which two are connected in both directions', async () => {
+  test('in every graph of three nodes in which two are connected in both directions', {
+    tags: ['long'],
+  }, async () => {
     const graphs = graphsOfThree();
     expect(graphs).toHaveLength(21);
     for (const [seed, links] of graphs.entries()) {

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DiskFaults, DurableStep, ProcessEnd } from '../../../../src/sim/disk/index.ts';
 import { anyStep, EMPTY, type Step } from '../../storage/model.ts';
+import { runs } from '../../../support/runs.ts';
 import { StorageLife } from './storage-life.ts';
 
 interface Script {
@@ -75,7 +76,7 @@ describe('a log on a healthy disk', () => {
         await life.close();
         expect(await life.open()).toEqual(life.acknowledged);
       }),
-      { numRuns: 20 },
+      { numRuns: runs(20) },
     );
   });
 });
@@ -104,7 +105,7 @@ describe('a crash before, during and after every durable step', () => {
             expect(await life.open()).toEqual(life.acknowledged);
           }
         }),
-        { numRuns: 16, examples: [...TRUNCATIONS] },
+        { numRuns: runs(16), examples: [...TRUNCATIONS] },
       );
     });
   }

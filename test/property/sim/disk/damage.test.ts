@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Damage, DiskFaults, DurableStep, FaultKind } from '../../../../src/sim/disk/index.ts';
 import { QuorateError } from '../../../../src/wire/errors.ts';
 import { anyStep, EMPTY, type Model, type Step } from '../../storage/model.ts';
+import { runs } from '../../../support/runs.ts';
 import { SnapshotLife } from './snapshot-life.ts';
 import { StorageLife } from './storage-life.ts';
 
@@ -83,7 +84,7 @@ describe('damage to a closed directory', () => {
         const outcome = `${damage.kind}: ${refusal ?? 'harmless'}`;
         refusals.set(outcome, (refusals.get(outcome) ?? 0) + 1);
       }),
-      { numRuns: 300 },
+      { numRuns: runs(300) },
     );
     for (const { kind } of DAMAGES) {
       const seen = [...refusals.keys()].filter((each) => each.startsWith(kind) && !each.endsWith('harmless'));
@@ -103,7 +104,7 @@ describe('damage to a closed directory', () => {
         if (refusal === null) expect(life.history.slice(-1 - unvouched(life.history))).toContainEqual(found);
         else expect(['CORRUPT', 'RECOVERING']).toContain(refusal);
       }),
-      { numRuns: 200 },
+      { numRuns: runs(200) },
     );
   });
 
@@ -121,7 +122,7 @@ describe('damage to a closed directory', () => {
         const { refusal } = await reopen(life);
         expect(refusal).toBe('RECOVERING');
       }),
-      { numRuns: 200 },
+      { numRuns: runs(200) },
     );
   });
 
@@ -160,7 +161,7 @@ describe('damage to a closed directory', () => {
         life.disk.restore(backup, 'log');
         expect((await reopen(life)).refusal).toBe('RECOVERING');
       }),
-      { numRuns: 40 },
+      { numRuns: runs(40) },
     );
   });
 
@@ -172,7 +173,7 @@ describe('damage to a closed directory', () => {
         fc.pre(life.disk.damage({ kind: 'lost batches', behind }));
         expect((await reopen(life)).refusal).toBe('RECOVERING');
       }),
-      { numRuns: 100 },
+      { numRuns: runs(100) },
     );
   });
 
@@ -210,7 +211,7 @@ describe('damage to a directory with snapshots', () => {
         expect(lived).toContainEqual(found.entries);
         expect(await life.readAll().catch(codeOf)).toBeOneOf([true, 'CORRUPT']);
       }),
-      { numRuns: 150 },
+      { numRuns: runs(150) },
     );
     expect([...refusals].toSorted()).toEqual(['CORRUPT', 'RECOVERING', 'none']);
   });
@@ -257,7 +258,7 @@ describe('a disk on which one operation fails', () => {
           if (refusal === null) expect(life.lawful).toContainEqual(found);
           else expect(['CORRUPT', 'RECOVERING']).toContain(refusal);
         }),
-        { numRuns: 60 },
+        { numRuns: runs(60) },
       );
       expect(happened).toBeGreaterThan(20);
     });

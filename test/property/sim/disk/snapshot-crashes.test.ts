@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DurableStep, ProcessEnd } from '../../../../src/sim/disk/index.ts';
 import { anyStep, behind, type Model } from '../../storage/model.ts';
+import { runs } from '../../../support/runs.ts';
 import { type Deed, SnapshotLife } from './snapshot-life.ts';
 
 interface Script {
@@ -111,7 +112,7 @@ describe('a directory with snapshots after a crash before, during and after ever
             await expectAllThere(life, await life.open());
           }
         }),
-        { numRuns: 8, examples: [...LIVES] },
+        { numRuns: runs(8), examples: [...LIVES] },
       );
     });
   }

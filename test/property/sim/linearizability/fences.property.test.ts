@@ -6,6 +6,7 @@ import type { Operation, Reply } from '../../../../src/kv/contract/operation.ts'
 import { checkBlackBox, judge, readLines, writeLine } from '../../../../src/sim/linearizability/index.ts';
 import type { ClientOperation, CommittedEntry } from '../../../../src/sim/linearizability/index.ts';
 import { fencedExecution, unheardFenceExecution } from '../../../support/histories/execution.ts';
+import { runs } from '../../../support/runs.ts';
 
 it('both checkers accept the decisions of the state machine about fenced writes', () => {
   fc.assert(
@@ -14,7 +15,7 @@ it('both checkers accept the decisions of the state machine about fenced writes'
       expect(checkBlackBox(history)).toEqual({ type: 'legal' });
       expect(readLines(history.map(writeLine).join('\n')).map(writeLine)).toEqual(history.map(writeLine));
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
 });
 
@@ -23,7 +24,7 @@ it('a valid history is accepted even if adding or removing a fence has an unknow
     fc.property(unheardFenceExecution(24), ({ history, log }) => {
       expect(judge(history, log)).toMatchObject({ verdict: 'legal', report: '' });
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
 });
 
@@ -43,7 +44,7 @@ it('both checkers reject a refused write that is reported as successful, and the
         if (checkBlackBox(bad).type === 'illegal') seen[forgery.as] += 1;
       }
     }),
-    { numRuns: 300 },
+    { numRuns: runs(300) },
   );
   expect(told.done).toBeGreaterThan(50);
   expect(told['kept out']).toBeGreaterThan(50);

@@ -8,6 +8,7 @@ import {
   recordedLeaseExecution,
   singleKeyExecution,
 } from '../../../support/histories/execution.ts';
+import { runs } from '../../../support/runs.ts';
 
 it('both checkers accept the history of operations that were executed one after the other', () => {
   fc.assert(
@@ -17,7 +18,7 @@ it('both checkers accept the history of operations that were executed one after 
         expect(judge(history, log)).toMatchObject({ verdict: 'legal', report: '' });
       },
     ),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });
 
@@ -29,6 +30,6 @@ it('the search accepts the history of sequentially executed operations without a
         expect(checkBlackBox(history)).toEqual({ type: 'legal' });
       },
     ),
-    { numRuns: 200 },
+    { numRuns: runs(200) },
   );
 });

@@ -18,9 +18,10 @@ import {
 import type { Execution } from '../../../support/histories/execution.ts';
 import { mutate, MUTATION_NAMES } from '../../../support/histories/mutations.ts';
 import type { Mutation } from '../../../support/histories/mutations.ts';
+import { runs } from '../../../support/runs.ts';
 
 const KEYS = ['a', 'b', 'c'];
-const RUNS = 500;
+const RUNS = runs(500);
 
 interface Mutant {
   readonly kind: Mutation;
@@ -70,7 +71,7 @@ describe('a legal history with one wrong change', () => {
       fc.property(mutants(heardExecution(60), plain), ({ mutant: { history, log } }) => {
         expect(checkReplay(history, log).type).toBe('illegal');
       }),
-      { numRuns: RUNS / 4 },
+      { numRuns: Math.ceil(RUNS / 4) },
     );
   });
 });

@@ -8,10 +8,11 @@ import { registerModel, search } from '../../../../src/sim/linearizability/index
 import type { TimedCall } from '../../../../src/sim/linearizability/index.ts';
 import type { RegisterInput, RegisterOutput } from '../../../../src/sim/linearizability/models/register.ts';
 import { isLinearizable } from '../../../support/histories/brute-force.ts';
+import { runs } from '../../../support/runs.ts';
 
 type RegisterCall = TimedCall<RegisterInput, RegisterOutput>;
 
-const RUNS = 1_500;
+const RUNS = runs(1_500);
 const MODEL = registerModel('0');
 /** Finds nothing new, so that every history goes to the exact search. */
 const REFUTES_ALL = { toggle: (): void => undefined, add: (): boolean => false };

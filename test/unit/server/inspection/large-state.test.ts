@@ -45,7 +45,9 @@ function bufferBytes(): number {
   return process.memoryUsage().arrayBuffers;
 }
 
-test('an inspection keeps only the keys of a log and a part of a state in memory', async () => {
+test('an inspection keeps only the keys of a log and a part of a state in memory', {
+  tags: ['long'],
+}, async () => {
   const folder = await directoryWithAll();
   await using place = await enterDirectory(folder);
   const before = bufferBytes();

@@ -1,0 +1,121 @@
+/**
+ * What tests can need from the machine. A test names a capability as a tag, and is skipped if the machine lacks it.
+ * @typedef {import('../engine/system-packages.mjs').Requirement} Requirement
+ * @typedef {object} Capability
+ * @property {string} offers
+ * @property {'linux' | 'root'} [requires] `root` means root on Linux
+ * @property {readonly Requirement[]} [programs] they must be present, and root on Debian installs them
+ * @property {() => Promise<unknown>} [probe] uses the capability once, and rejects with the reason if that fails
+ * @property {true} [onlyFull] only long tests need it, so `npm test` neither installs nor checks it
+ * @typedef {keyof typeof TABLE} CapabilityName
+ * @typedef {Readonly<Partial<Record<CapabilityName, string>>>} Lacks for each missing capability, the reason and how to get it
+ */
+import { mkdtemp, rmdir } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { MemoryLimit } from '../bench/memory-limit.mjs';
+import { run } from '../engine/command.mjs';
+import {
+  COMPILER,
+  DISK_TOOLS,
+  HAPROXY,
+  howToInstall,
+  missingOf,
+  POSTGRES_TOOLS,
+} from '../engine/system-packages.mjs';
+import { MachineRoom } from '../powercuts/disks.mjs';
+import { GO } from '../support/go-programs.mjs';
+
+/** @satisfies {Record<string, Capability>} */
+const TABLE = {
+  linux: {
+    offers: '/proc, the address 127.0.0.2, script and pkill',
+    requires: 'linux',
+    programs: [
+      { program: 'script', packages: ['bsdutils'] },
+      { program: 'pkill', packages: ['procps'] },
+    ],
+  },
+  cc: { offers: 'disks and clocks that fail (a preloaded library)', requires: 'linux', programs: [COMPILER] },
+  mount: { offers: 'small disks that fill up', requires: 'root', probe: mountOnce, onlyFull: true },
+  cgroups: {
+    offers: 'a limit on the memory of a node',
+    requires: 'root',
+    probe: async () => await (await MemoryLimit.of(64)).lift(),
+    onlyFull: true,
+  },
+  'power-cuts': {
+    offers: 'disks whose power can be cut (loop devices, XFS)',
+    requires: 'root',
+    programs: [...DISK_TOOLS, COMPILER],
+    probe: async () => await (await MachineRoom.open('ext4', () => {})).close(),
+  },
+  curl: {
+    offers: 'the commands of the docs',
+    programs: [{ program: 'curl', packages: ['curl'] }],
+    onlyFull: true,
+  },
+  etcd: {
+    offers: 'etcdctl as a client, and etcd to compare with',
+    programs: [
+      { program: 'etcdctl', packages: ['etcd-client'] },
+      { program: 'etcd', packages: ['etcd-server'] },
+    ],
+  },
+  go: { offers: "etcd's Go client", programs: GO, onlyFull: true },
+  chromium: {
+    offers: 'the dashboard in a browser',
+    programs: [{ program: 'chromium', packages: ['chromium'] }],
+  },
+  // scripts/engine finds or starts the engine, and says what is missing.
+  docker: { offers: 'nodes in containers, and partitions between them' },
+  compose: {
+    offers: 'cluster/compose.yaml',
+    programs: [{ program: 'docker-compose', packages: ['docker-compose'] }],
+  },
+  systemd: {
+    offers: 'the unit of a node',
+    requires: 'root',
+    programs: [{ program: 'systemd-analyze', packages: ['systemd'] }],
+    onlyFull: true,
+  },
+  haproxy: { offers: 'a load balancer in front of the nodes', programs: [HAPROXY], onlyFull: true },
+  prometheus: {
+    offers: 'the metrics and the alert rules',
+    programs: [{ program: 'prometheus', packages: ['prometheus'] }],
+    onlyFull: true,
+  },
+  postgres: { offers: 'PostgreSQL that fails over with Patroni', programs: POSTGRES_TOOLS, onlyFull: true },
+};
+
+/** @type {Readonly<Record<CapabilityName, Capability>>} */
+export const CAPABILITIES = TABLE;
+
+/**
+ * Returns why this machine lacks the capability and how to get it, or null if it has it. Installs nothing.
+ * @param {Capability} capability @returns {Promise<string | null>}
+ */
+export async function lackOf({ requires, programs = [], probe }) {
+  if (requires !== undefined && process.platform !== 'linux') return 'It needs Linux.';
+  if (requires === 'root' && process.getuid?.() !== 0) return 'It needs root: run the tests as root.';
+  const missing = missingOf(programs);
+  if (missing.length > 0) return howToInstall(missing);
+  try {
+    await probe?.();
+    return null;
+  } catch (error) {
+    const said = error instanceof Error ? error.message : String(error);
+    return `This machine refuses it (${said.replaceAll(/\s+/gu, ' ')}). In a container, add --privileged.`;
+  }
+}
+
+async function mountOnce() {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-mount-'));
+  try {
+    await run('mount', ['-t', 'tmpfs', 'tmpfs', folder]);
+    await run('umount', [folder]);
+  } finally {
+    await rmdir(folder);
+  }
+}

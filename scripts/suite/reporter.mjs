@@ -1,0 +1,62 @@
+/**
+ * Vitest's reporter for the test commands. Vitest counts a test that is not selected as skipped; this reporter leaves
+ * such tests out, and writes the outcomes of the others to the file that `QUORATE_OUTCOMES` names.
+ * @typedef {import('./summary.mjs').Outcome} Outcome
+ */
+import { writeFileSync } from 'node:fs';
+
+import { DefaultReporter } from 'vitest/node';
+
+const SLOW_MS = 2_000;
+
+export default class Reporter extends DefaultReporter {
+  constructor() {
+    super({ summary: false });
+  }
+
+  /** @override @param {import('vitest/node').TestModule} file */
+  printTestModule(file) {
+    const outcomes = outcomesOf(file);
+    if (outcomes.length === 0 && file.state() !== 'failed') return;
+    const counts = ['passed', 'failed', 'skipped'].flatMap((state) => {
+      const count = outcomes.filter((each) => each.state === state).length;
+      return count === 0 ? [] : [`${count} ${state}`];
+    });
+    const took = seconds(file.diagnostic().duration);
+    this.log(`${this.getStateSymbol(file)} ${file.relativeModuleId} (${[...counts, took].join(', ')})`);
+    for (const { state, title, durationMs } of outcomes) {
+      if (state === 'failed') this.log(`    FAILED ${title}`);
+      else if (durationMs >= SLOW_MS) this.log(`    ${seconds(durationMs)} ${title}`);
+    }
+  }
+
+  /** Vitest calls this after it has printed the errors. The test command prints the summary. @override */
+  reportTestSummary() {
+    const outcomes = this.ctx.state.getTestModules().flatMap(outcomesOf);
+    writeFileSync(String(process.env['QUORATE_OUTCOMES']), JSON.stringify(outcomes));
+  }
+}
+
+/** @param {import('vitest/node').TestModule} file @returns {Outcome[]} */
+function outcomesOf(file) {
+  const short = process.env['QUORATE_TESTS'] === 'short';
+  return [...file.children.allTests()]
+    .filter(({ tags }) => !(short && tags.includes('long')))
+    .map((test) => {
+      const result = test.result();
+      return {
+        file: file.relativeModuleId,
+        title: test.fullName,
+        tags: test.tags,
+        // A test stays pending if its process crashes.
+        state: result.state === 'pending' ? 'failed' : result.state,
+        note: result.state === 'skipped' ? (result.note ?? null) : null,
+        durationMs: test.diagnostic()?.duration ?? 0,
+      };
+    });
+}
+
+/** @param {number} ms */
+function seconds(ms) {
+  return `${(ms / 1_000).toFixed(1)} s`;
+}

@@ -1,0 +1,12 @@
+/** How many random cases the tests try, and which. The same code always gets the same cases, unless a seed is given. */
+
+/** `QUORATE_SEED`, which the nightly job sets to a new number. Null if the usual seeds are wanted. */
+export const FRESH_SEED =
+  process.env['QUORATE_SEED'] === undefined ? null : Number(process.env['QUORATE_SEED']);
+
+const SHARE = process.env['QUORATE_TESTS'] === 'short' ? 1 / 4 : 1;
+
+/** Returns the number of cases to try: `full` in `npm run test:full`, and a quarter of it in `npm test`. */
+export function runs(full: number): number {
+  return Math.ceil(full * SHARE);
+}
