@@ -4,7 +4,7 @@
  *   1  sets the version in package.json and the lockfile, and the date in the changelog
  *   2  builds, and records the data of this version for the tests of later ones (record-version.mjs)
  *   3  packs it, and keeps the package of a minor version for the same tests (test/compatibility)
- *   4  checks the package: its files and types, and an install in an empty project (test/package)
+ *   4  runs the full tests, which also install the package in an empty project. They need root on Debian
  *   5  leaves in `release/`: the package, its list of packages (CycloneDX), and the SHA-256 of both
  *
  * Stops at the first problem, and prints how to undo the changes. Publishes nothing and creates no commit; it prints the commands
@@ -56,7 +56,7 @@ await rm(RELEASE, { recursive: true, force: true });
 await mkdir(RELEASE);
 const packed = run('npm', 'pack', '--silent', '--pack-destination', RELEASE);
 if (version.endsWith('.0')) await cp(path.join(RELEASE, packed), path.join(KEPT_PACKAGES, packed));
-show('npx', 'vitest', 'run', '--project', 'package', '--project', 'compatibility');
+show('npm', 'run', 'test:full', '--', '--strict');
 
 await writeFile(path.join(RELEASE, `quorate-${version}.cdx.json`), await listOfPackages(ROOT));
 const names = (await readdir(RELEASE)).toSorted();
