@@ -49,7 +49,7 @@ const TABLE = {
     offers: 'disks whose power can be cut (loop devices, XFS)',
     requires: 'root',
     programs: [...DISK_TOOLS, COMPILER],
-    probe: async () => await (await MachineRoom.open('ext4', () => {})).close(),
+    probe: async () => await (await MachineRoom.open('ext4')).close(),
   },
   curl: {
     offers: 'the commands of the docs',

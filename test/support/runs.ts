@@ -4,9 +4,10 @@
 export const FRESH_SEED =
   process.env['QUORATE_SEED'] === undefined ? null : Number(process.env['QUORATE_SEED']);
 
-const SHARE = process.env['QUORATE_TESTS'] === 'short' ? 1 / 4 : 1;
+/** True in `npm test`. */
+export const IS_SHORT = process.env['QUORATE_TESTS'] === 'short';
 
 /** Returns the number of cases to try: `full` in `npm run test:full`, and a quarter of it in `npm test`. */
 export function runs(full: number): number {
-  return Math.ceil(full * SHARE);
+  return IS_SHORT ? Math.ceil(full / 4) : full;
 }

@@ -21,9 +21,10 @@
  *
  * Trials are not independent on a machine that stays busy, so the full command needs a quiet one.
  */
-import { chai, test, TestRunner, type TestContext, type TestOptions } from 'vitest';
+import { chai, test, type TestContext, type TestOptions } from 'vitest';
 
 import { report } from './report.ts';
+import { IS_SHORT } from './runs.ts';
 
 const MISSES_TO_FAIL = 5;
 const TRIALS_MAX = 2 * MISSES_TO_FAIL - 1;
@@ -38,15 +39,14 @@ export function testOverTrials(
   options: Pick<TestOptions, 'tags' | 'timeout'>,
   trial: (bound: Bound, context: TestContext) => void | Promise<void>,
 ): void {
-  const isJudged = TestRunner.matchesTags(['long']);
-  const timeout = (isJudged ? TRIALS_MAX : 1) * (options.timeout ?? TRIAL_TIMEOUT_MS);
+  const timeout = (IS_SHORT ? 1 : TRIALS_MAX) * (options.timeout ?? TRIAL_TIMEOUT_MS);
   test(title, { ...options, timeout }, async (context) => {
     const run = async (): Promise<readonly string[]> => {
       const misses = await missesOf((bound) => trial(bound, context));
       for (const miss of misses) report(`a trial missed a bound: ${miss}`);
       return misses;
     };
-    await (isJudged ? judgeTrials(run) : run());
+    await (IS_SHORT ? run() : judgeTrials(run));
   });
 }
 
