@@ -4,7 +4,12 @@ import { chown, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { findProgram, inWords, missingOf, POSTGRES_TOOLS } from '../../scripts/engine/system-packages.mjs';
+import {
+  findProgram,
+  howToInstall,
+  missingOf,
+  POSTGRES_TOOLS,
+} from '../../scripts/engine/system-packages.mjs';
 import { Leftovers } from '../../scripts/support/leftovers.mjs';
 
 const PRINTED_MAX = 3_000;
@@ -26,7 +31,7 @@ export class Programs {
 
   static async prepare() {
     const missing = missingOf(POSTGRES_TOOLS);
-    if (missing.length > 0) throw new Error(`This example needs ${inWords(missing)}. Install it first.`);
+    if (missing.length > 0) throw new Error(howToInstall(missing));
     const user = unprivilegedUser();
     const folder = await mkdtemp(path.join(tmpdir(), 'quorate-postgres-'));
     if (user.uid !== undefined) await chown(folder, user.uid, user.gid);

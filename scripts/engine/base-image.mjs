@@ -8,7 +8,7 @@ import path from 'node:path';
 
 import { attempt, linesOf, run } from './command.mjs';
 import { EngineMissing } from './missing.mjs';
-import { FAULT_TOOLS, findProgram, inWords, missingOf } from './system-packages.mjs';
+import { FAULT_TOOLS, findProgram, howToInstall, missingOf } from './system-packages.mjs';
 
 /**
  * @typedef {Readonly<Record<string, string>>} Env
@@ -68,7 +68,8 @@ async function importLocalPrograms(name, env) {
   const need = 'The container tests could not download their images. Make a registry reachable for Docker';
   if (process.platform !== 'linux') throw new EngineMissing(`${need}.`);
   const missing = missingOf(TOOLS);
-  if (missing.length > 0) throw new EngineMissing(`${need}, or install ${inWords(missing)}.`);
+  if (missing.length > 0)
+    throw new EngineMissing(`${need}, or provide the tools for them. ${howToInstall(missing)}`);
   const programs = new Map(TOOLS.map(({ program }) => [program, findProgram(program) ?? program]));
   programs.set('node', process.execPath);
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-base-'));

@@ -7,7 +7,7 @@ import { Leftovers } from '../support/leftovers.mjs';
 import { waitFor } from '../support/wait-for.mjs';
 import { attempt, CommandFailed, linesOf, run } from './command.mjs';
 import { EngineMissing } from './missing.mjs';
-import { ENGINE_PROGRAMS, findProgram, inWords, missingOf, provide } from './system-packages.mjs';
+import { ENGINE_PROGRAMS, findProgram, howToInstall, missingOf, provide } from './system-packages.mjs';
 
 /**
  * @typedef {object} Engine
@@ -37,7 +37,7 @@ export async function findEngine(print) {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) throw new EngineMissing(first.advice);
   if (missingOf(ENGINE_PROGRAMS).length === 0) return null;
   const missing = await provide(ENGINE_PROGRAMS, print);
-  if (missing.length > 0) throw new EngineMissing(`No Docker Engine answers. Install ${inWords(missing)}.`);
+  if (missing.length > 0) throw new EngineMissing(`No Docker Engine answers. ${howToInstall(missing)}`);
   // Debian starts the service after installation, if the system has services.
   const second = await askEngine();
   return 'host' in second ? second : null;

@@ -1,5 +1,6 @@
-/** The programs for the engine and the faults, with their Debian packages. */
+/** Finds the programs that tests and benchmarks need, and installs their Debian packages. */
 import { existsSync, readdirSync } from 'node:fs';
+import { homedir } from 'node:os';
 import path from 'node:path';
 
 import { attempt, CommandFailed, linesOf, run } from './command.mjs';
@@ -8,54 +9,44 @@ import { attempt, CommandFailed, linesOf, run } from './command.mjs';
  * @typedef {object} Requirement
  * @property {string} program its name, or the absolute path of a file that shows that the packages are installed
  * @property {readonly string[]} packages
- * @property {string} [purpose]
  * @property {boolean} [optional] only some faults need it
  */
 
 /** @type {Requirement} */
-export const COMPILER = {
-  program: 'cc',
-  packages: ['gcc', 'libc6-dev'],
-  purpose: 'to make a disk fail or stall (a shim)',
-  optional: true,
-};
+export const COMPILER = { program: 'cc', packages: ['gcc', 'libc6-dev'], optional: true };
 
 /** @type {readonly Requirement[]} */
 export const FAULT_TOOLS = [
-  { program: 'nft', packages: ['nftables'], purpose: 'to drop packets between containers' },
-  { program: 'ss', packages: ['iproute2'], purpose: 'to reset connections between containers' },
+  { program: 'nft', packages: ['nftables'] },
+  { program: 'ss', packages: ['iproute2'] },
   COMPILER,
 ];
 
 /** @type {readonly Requirement[]} */
 export const DISK_TOOLS = [
-  { program: 'mkfs.xfs', packages: ['xfsprogs'], purpose: 'to copy a disk at one instant' },
-  { program: 'mkfs.ext4', packages: ['e2fsprogs'], purpose: 'to make the disks of nodes' },
+  { program: 'mkfs.xfs', packages: ['xfsprogs'] },
+  { program: 'mkfs.ext4', packages: ['e2fsprogs'] },
 ];
 
 /** @type {Requirement} */
-export const HAPROXY = {
-  program: 'haproxy',
-  packages: ['haproxy'],
-  purpose: 'to lead clients to the right server',
-};
+export const HAPROXY = { program: 'haproxy', packages: ['haproxy'] };
 
 /** @type {readonly Requirement[]} */
 export const POSTGRES_TOOLS = [
-  { program: 'postgres', packages: ['postgresql'], purpose: 'to have a database that fails over' },
-  { program: 'patroni', packages: ['patroni'], purpose: 'to promote a standby' },
+  { program: 'postgres', packages: ['postgresql'] },
+  { program: 'patroni', packages: ['patroni'] },
   HAPROXY,
 ];
 
 /** @type {readonly Requirement[]} */
 export const ENGINE_PROGRAMS = [
-  { program: 'docker', packages: ['docker.io'], purpose: 'to build images' },
-  { program: 'dockerd', packages: ['docker.io'], purpose: 'to run containers' },
-  { program: 'iptables', packages: ['iptables'], purpose: 'to give containers their ports' },
+  { program: 'docker', packages: ['docker.io'] },
+  { program: 'dockerd', packages: ['docker.io'] },
+  { program: 'iptables', packages: ['iptables'] },
 ];
 
 /** Returns true for root on Debian and its derivatives. */
-export function mayInstall() {
+function mayInstall() {
   return process.getuid?.() === 0 && existsSync('/etc/debian_version') && findProgram('apt-get') !== null;
 }
 
@@ -82,13 +73,6 @@ export function missingOf(requirements) {
   return requirements.filter(({ program }) => findProgram(program) === null);
 }
 
-/** @param {readonly Requirement[]} missing */
-export function inWords(missing) {
-  return missing
-    .map(({ program, packages, purpose }) => `${program} ${purpose} (${packages.join(', ')})`)
-    .join('; ');
-}
-
 /** Returns a sentence that names the missing programs and says how to get them. @param {readonly Requirement[]} missing */
 export function howToInstall(missing) {
   const programs = missing.map(({ program }) => program).join(', ');
@@ -105,12 +89,14 @@ function packagesOf(requirements) {
 
 /** @param {string} program @returns {string | null} its path */
 export function findProgram(program) {
-  if (program === 'libfaketime') return findFaketime();
   const folders = [
     ...(process.env['PATH'] ?? '').split(':'),
     '/usr/local/sbin',
     '/usr/sbin',
     '/sbin',
+    // The plugin of `docker compose` also runs by itself.
+    '/usr/libexec/docker/cli-plugins',
+    path.join(homedir(), '.docker/cli-plugins'),
     ...postgresFolders(),
   ];
   return folders.map((folder) => path.resolve(folder, program)).find((file) => existsSync(file)) ?? null;
@@ -121,16 +107,6 @@ function postgresFolders() {
   const root = '/usr/lib/postgresql';
   const versions = existsSync(root) ? readdirSync(root) : [];
   return versions.toSorted((a, b) => Number(b) - Number(a)).map((version) => path.join(root, version, 'bin'));
-}
-
-/** A library in the folder for this machine's architecture. */
-function findFaketime() {
-  const folders = existsSync('/usr/lib') ? readdirSync('/usr/lib') : [];
-  return (
-    folders
-      .map((folder) => path.join('/usr/lib', folder, 'faketime/libfaketime.so.1'))
-      .find((file) => existsSync(file)) ?? null
-  );
 }
 
 /** @param {readonly string[]} packages @returns {Promise<string | null>} what went wrong */

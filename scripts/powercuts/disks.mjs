@@ -68,7 +68,7 @@ export class MachineRoom {
     } catch (error) {
       await room.close();
       if (!(error instanceof CommandFailed)) throw error;
-      throw new CannotCutPower(`a file cannot be mounted as XFS (${linesOf(error.said)[0] ?? ''})`);
+      throw new CannotCutPower(`A file cannot be mounted as XFS (${linesOf(error.said)[0] ?? ''}).`);
     }
   }
 

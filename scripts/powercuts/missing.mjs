@@ -1,10 +1,10 @@
-import { COMPILER, DISK_TOOLS, inWords, mayInstall, provide } from '../engine/system-packages.mjs';
+import { COMPILER, DISK_TOOLS, howToInstall, provide } from '../engine/system-packages.mjs';
 
 /** Thrown if power cuts cannot be simulated on this machine. The message tells users what is missing and what to do. */
 export class CannotCutPower extends Error {
-  /** @param {string} why */
+  /** @param {string} why whole sentences */
   constructor(why) {
-    super(`The power cannot be cut here: ${why}.`);
+    super(`The power cannot be cut here. ${why}`);
     this.name = 'CannotCutPower';
   }
 }
@@ -12,9 +12,7 @@ export class CannotCutPower extends Error {
 /** Installs missing tools if run as root on Debian. @param {(line: string) => void} print each package, before */
 export async function provideDiskTools(print) {
   if (process.platform !== 'linux' || process.getuid?.() !== 0)
-    throw new CannotCutPower('it needs its own disks (loop devices, XFS), which requires root on Linux');
+    throw new CannotCutPower('It needs its own disks (loop devices, XFS), which requires root on Linux.');
   const missing = await provide([...DISK_TOOLS, COMPILER], print);
-  if (missing.length === 0) return;
-  const hint = mayInstall() ? 'apt-get could not install it' : 'install it and run this again';
-  throw new CannotCutPower(`missing: ${inWords(missing)}; ${hint}`);
+  if (missing.length > 0) throw new CannotCutPower(howToInstall(missing));
 }

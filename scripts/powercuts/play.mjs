@@ -119,7 +119,7 @@ async function withClient({ cluster }, use) {
 /** @param {string} folder for what has to be built */
 function neverSyncing(folder) {
   const faults = buildMachineFaults(folder);
-  if ('why' in faults) throw new CannotCutPower(faults.why);
+  if ('why' in faults) throw new CannotCutPower(`The library for faults is missing: ${faults.why}.`);
   return { LD_PRELOAD: faults.library, QUORATE_TEST_SYNC: 'lies' };
 }
 

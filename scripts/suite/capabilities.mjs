@@ -76,7 +76,7 @@ const TABLE = {
   },
   systemd: {
     offers: 'the unit of a node',
-    requires: 'root',
+    requires: 'linux',
     programs: [{ program: 'systemd-analyze', packages: ['systemd'] }],
     onlyFull: true,
   },

@@ -1,4 +1,7 @@
-/** @module-tag long */
+/**
+ * @module-tag long
+ * @module-tag linux
+ */
 import { expect, test } from 'vitest';
 
 import { startCluster } from '../support/cluster.ts';

@@ -48,7 +48,7 @@ test('a backup that is taken under load is restored as a new cluster with every 
   expect((await other.put('new', 'write')).revision).toBeGreaterThan(newest);
 });
 
-test('a snapshot is saved at the target of a link, and replaces only files', async () => {
+test('a snapshot is saved at the target of a link, and replaces only files', { tags: ['long'] }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const { folder } = cluster.backend;
   const at = (name: string): string => path.join(folder, name);
@@ -73,7 +73,9 @@ test('a snapshot is saved at the target of a link, and replaces only files', asy
   expect((await lstat(at('pipe'))).isFIFO()).toBe(true);
 });
 
-test('a backup schedule continues after an outage, keeps other files, and its newest backup can be restored', async () => {
+test('a backup schedule continues after an outage, keeps other files, and its newest backup can be restored', {
+  tags: ['long'],
+}, async () => {
   await using old = await startCluster({ nodes: 1 });
   const folder = path.join(old.backend.folder, 'backups');
   await mkdir(folder);
@@ -108,7 +110,7 @@ test('a backup schedule continues after an outage, keeps other files, and its ne
   expect((await (await fresh.connect()).get('after'))?.text()).toBe('the outage');
 });
 
-test('a node knows the age of the last backup, also after a restart', async () => {
+test('a node knows the age of the last backup, also after a restart', { tags: ['long'] }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const [node] = cluster.nodes;
   if (node === undefined) expect.unreachable('there is one');
@@ -126,7 +128,9 @@ test('a node knows the age of the last backup, also after a restart', async () =
   expect((await node.status()).backupMsAgo).toBeGreaterThanOrEqual(Number(backupMsAgo));
 });
 
-test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', async () => {
+test('each flipped bit of a backup is refused with the number of the chunk, and no files are left behind', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 1 });
   await loadRecords(await cluster.connect(), MIME_RECORDS, LOAD);
   const { folder } = cluster.backend;

@@ -1,3 +1,7 @@
+/**
+ * @module-tag long
+ * @module-tag linux
+ */
 import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

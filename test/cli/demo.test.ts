@@ -50,7 +50,9 @@ async function gone({ nodes }: Ready): Promise<void> {
 }
 
 describe('demo --no-shell', () => {
-  test('prints one ready line, uses the documented ports, and deletes its data after SIGTERM', async () => {
+  test('prints one ready line, uses the documented ports, and deletes its data after SIGTERM', {
+    tags: ['long'],
+  }, async () => {
     const port = await freeBase(5);
     await using demo = new Running(['demo', '--nodes', '5', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
@@ -93,7 +95,7 @@ describe('demo --no-shell', () => {
     await gone(ready);
   });
 
-  test('ends its nodes when it is killed itself', async () => {
+  test('ends its nodes when it is killed itself', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
     const ready = await readyLine(demo);
     demo.signal('SIGKILL');
@@ -102,7 +104,7 @@ describe('demo --no-shell', () => {
     await rm(ready.data, { recursive: true, force: true });
   });
 
-  test('leaves nothing behind when its terminal closes', async () => {
+  test('leaves nothing behind when its terminal closes', { tags: ['long'] }, async () => {
     const port = await freeBase(1);
     await using demo = new Running(['demo', '--nodes', '1', '--no-shell', '--port', String(port)]);
     const ready = await readyLine(demo);
@@ -117,7 +119,7 @@ describe('demo --no-shell', () => {
     await gone(ready);
   });
 
-  test('stops at once after a second signal', async () => {
+  test('stops at once after a second signal', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--no-shell', '--port', String(await freeBase())]);
     const ready = await readyLine(demo);
     // A paused node would delay a graceful stop.
@@ -213,7 +215,7 @@ describe('the shell, from a pipe', () => {
     expect(code).toBe(2);
   });
 
-  test('ends gracefully when its output is closed', async () => {
+  test('ends gracefully when its output is closed', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
     const [, data = ''] = await demo.logs(/data, logs (\S+)/);
     demo.stopReading();
@@ -222,7 +224,7 @@ describe('the shell, from a pipe', () => {
     expect(existsSync(data)).toBe(false);
   });
 
-  test('without input runs like --no-shell instead of ending', async () => {
+  test('without input runs like --no-shell instead of ending', { tags: ['long'] }, async () => {
     await using demo = new Running(['demo', '--nodes', '1', '--port', String(await freeBase(1))]);
     demo.end();
     const ready = await readyLine(demo);
@@ -232,7 +234,7 @@ describe('the shell, from a pipe', () => {
   });
 });
 
-test('keeps the folder given with --data, and can start from it again', async () => {
+test('keeps the folder given with --data, and can start from it again', { tags: ['long'] }, async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-demo-kept-'));
   try {
     const args = ['demo', '--data', path.join(folder, 'here'), '--port', String(await freeBase(5))];

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 
 import { Cluster } from '../../scripts/harness/cluster.mjs';
@@ -69,10 +70,8 @@ test('the doctor names faults between processes, and nothing after their repair'
   expect(await toldOf(cluster, 'node-gone n3')).toMatchObject({ code: 7 });
 });
 
-test('under load, the doctor names a slow disk and a wrong clock', async ({ skip }) => {
+test('under load, the doctor names a slow disk and a wrong clock', { tags: ['cc'] }, async () => {
   await using cluster = await Cluster.start(withFaults());
-  const { stallSync } = cluster.capabilities;
-  if (!stallSync.able) return skip(stallSync.why);
   const [, n2, n3] = cluster.nodes;
   if (n2 === undefined || n3 === undefined) throw new Error('there are three nodes');
   const load = new PutLoad(await cluster.connect());

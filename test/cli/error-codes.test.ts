@@ -50,6 +50,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   TRANSFER_REFUSED: 'test/cli/transfer.test.ts',
   NO_QUORUM: 'test/faults/minority.test.ts',
   NO_SPACE: 'test/process/disk-space.test.ts',
+  IO_FAILED: 'test/process/last-words.test.ts',
   SESSION_NOT_OWNED: 'test/unit/kv/session-owners.test.ts',
   SHUTTING_DOWN: 'test/unit/client/skin.test.ts',
   TOO_MANY_FENCES: 'test/unit/kv/caller-shares.test.ts',
@@ -142,11 +143,8 @@ test('a node that ends because of a damaged or failing disk reports that', async
   }
 });
 
-test('a sync that fails ends the node with IO_FAILED', async (context) => {
-  HERE.add('IO_FAILED');
+test('a sync that fails ends the node with IO_FAILED', { tags: ['cc'] }, async () => {
   await using cluster = await Cluster.start(withFaults({ nodes: 1 }));
-  const { failSync } = cluster.capabilities;
-  if (!failSync.able) return context.skip(failSync.why);
   const [node] = cluster.nodes;
   if (node === undefined) throw new Error('a cluster of one has a node');
   const db = await cluster.connect();

@@ -59,7 +59,7 @@ test('Ctrl-C ends a put that waits for its value, and nothing is written', async
   }
 });
 
-test('Ctrl-C lets a simulation complete the current seed, and prints that', async () => {
+test('Ctrl-C lets a simulation complete the current seed, and prints that', { tags: ['long'] }, async () => {
   await using command = new Running(['sim', '--seeds', '9', '--minutes', '0.1', '--trace']);
   await command.logs(/n1 starts/u);
   command.signal('SIGINT');
@@ -97,7 +97,7 @@ test('a closed output does not change the exit code', async () => {
   expect(await conflict.ended).toMatchObject({ code: 4, err: expect.stringContaining('error[CONFLICT]') });
 });
 
-test('a result that cannot be written causes an error', async () => {
+test('a result that cannot be written causes an error', { tags: ['linux'] }, async () => {
   const words = ['-c', 'exec "$0" "$1" --version > /dev/full', process.execPath, MAIN];
   const { status, stderr } = spawnSync('sh', words, { encoding: 'utf8' });
   expect({ status, stderr }).toEqual({

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 
 import { startCluster, type Cluster } from '../support/cluster.ts';

@@ -1,3 +1,7 @@
+/**
+ * @module-tag long
+ * @module-tag linux
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';

@@ -1,3 +1,7 @@
+/**
+ * @module-tag long
+ * @module-tag cc
+ */
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -16,11 +20,11 @@ const PEERS = MEMBERS.map((id, place) => `${id}=127.0.0.1:${9_000 + place}`).joi
 /** Kills the restore at this sync, and then at further ones with this interval. */
 const [FIRST, STEP] = [1, 17];
 
-test('a restore that is killed at any sync leaves complete directories or none, and can be repeated', async (context) => {
+test('a restore that is killed at any sync leaves complete directories or none, and can be repeated', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-restore-'));
   try {
     const faults = buildMachineFaults(folder);
-    if ('why' in faults) return context.skip(faults.why);
+    if ('why' in faults) throw new Error(faults.why);
     const backup = path.join(folder, 'saved');
     const store = new Store(createStateMachine());
     for (const key of ['a', 'b']) store.run(put(key, key.repeat(1_000)));

@@ -1,3 +1,7 @@
+/**
+ * @module-tag long
+ * @module-tag linux
+ */
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 

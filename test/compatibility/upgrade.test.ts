@@ -31,6 +31,7 @@ afterAll(async () => {
 
 test(
   'no client call fails during a partial upgrade, a rollback and a full upgrade, even if the leader is killed',
+  { tags: ['long'] },
   async () => {
     await using cluster = await startCluster({ nodes: 3 });
     const writer = new SteadyWriter(await cluster.connect());
@@ -101,6 +102,7 @@ test('the package file of every released version exists', () => {
 
 test.each(PREDECESSORS)(
   'a cluster of the released package %s is upgraded to this version, and clients of both see no failed call',
+  { tags: ['long'] },
   async (version) => {
     await using released = await installPackage(packageOf(version));
     const dist = path.join(released.folder, 'node_modules/quorate/dist');

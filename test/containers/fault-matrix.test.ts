@@ -1,3 +1,4 @@
+/** @module-tag docker */
 import { ROWS } from '../matrix/rows.ts';
 import { testScenario } from '../support/scenarios/scenario-test.ts';
 import { startInContainers } from './support/cluster.ts';

@@ -1,3 +1,4 @@
+/** @module-tag docker */
 import { expect } from 'vitest';
 
 import type { Cluster } from '../../scripts/harness/cluster.mjs';

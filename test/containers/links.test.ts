@@ -1,6 +1,7 @@
 /**
  * Checks the effect of each link fault with packets of the test. No node runs, so every counted byte is from the test.
  * @module-tag long
+ * @module-tag docker
  */
 import { expect, test } from 'vitest';
 

@@ -1,6 +1,7 @@
 /**
  * Faults of one machine that no row of the matrix uses. Checks their effect, and that the other nodes continue.
  * @module-tag long
+ * @module-tag docker
  */
 import { readdir } from 'node:fs/promises';
 

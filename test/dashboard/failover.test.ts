@@ -57,7 +57,9 @@ test('keys can be found with the keyboard, and a value with HTML is shown as tex
   expect(complaints).toEqual([]);
 });
 
-test('charts show the values at the cursor, and a period can be selected by dragging', async () => {
+test('charts show the values at the cursor, and a period can be selected by dragging', {
+  tags: ['long'],
+}, async () => {
   const { page, complaints } = await open(`http://${cluster.nodes[0]?.client}/`);
   await reads(page, /has led for (?:[1-9]\d s|\d+ min)/u, '.leads');
   const chart = page.locator('.u-over').first();
@@ -119,7 +121,9 @@ test('when the node that served the page is killed, the page shows the next lead
   expect([...complaints, ...late.complaints]).toEqual([]);
 });
 
-test('with TLS, the page asks for a token, sends it to every node, and continues when its own node is killed', async () => {
+test('with TLS, the page asks for a token, sends it to every node, and continues when its own node is killed', {
+  tags: ['long'],
+}, async () => {
   await using secured = await planCluster();
   const { nodes, backend } = secured;
   const hosts = nodes.flatMap(({ client, peer }) => [client, peer]).map((each) => each.replace(/:.*/u, ''));

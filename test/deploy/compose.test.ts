@@ -1,3 +1,7 @@
+/**
+ * @module-tag docker
+ * @module-tag compose
+ */
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -5,22 +9,20 @@ import path from 'node:path';
 
 import { onTestFailed, test } from 'vitest';
 
-import { attempt, linesOf, run } from '../../scripts/engine/command.mjs';
+import { linesOf, run } from '../../scripts/engine/command.mjs';
 import { findProgram } from '../../scripts/engine/system-packages.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { LABEL, nodeImage } from '../containers/support/engine.ts';
 import { readText } from '../tidy/repository.ts';
 
-test('the compose file starts three healthy nodes with TLS', async (context) => {
-  const [program, ...command] = await composeCommand();
-  if (program === undefined)
-    return context.skip('Docker Compose is missing. Install its plugin or docker-compose.');
+test('the compose file starts three healthy nodes with TLS', async () => {
+  const program = findProgram('docker-compose') ?? 'docker-compose';
   const project = `quorate-${randomBytes(4).toString('hex')}`;
   const folder = await mkdtemp(path.join(tmpdir(), `${project}-`));
   const file = path.join(folder, 'compose.yaml');
   await writeFile(file, composeFile(project));
   const compose = async (...args: readonly string[]): Promise<string> =>
-    await run(program, [...command, '--project-name', project, '--file', file, ...args]);
+    await run(program, ['--project-name', project, '--file', file, ...args]);
   let logs = '';
   onTestFailed(() => {
     process.stderr.write(logs);
@@ -38,12 +40,6 @@ test('the compose file starts three healthy nodes with TLS', async (context) => 
     await rm(folder, { recursive: true, force: true });
   }
 });
-
-/** Returns the words that start Compose on this machine, or none. */
-async function composeCommand(): Promise<readonly string[]> {
-  if ((await attempt('docker', ['compose', 'version'])) !== null) return ['docker', 'compose'];
-  return findProgram('docker-compose') === null ? [] : ['docker-compose'];
-}
 
 /**
  * Returns the file with the image of this run and with labels for the cleanup. It has no ports, because other

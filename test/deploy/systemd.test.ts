@@ -1,4 +1,8 @@
-/** @module-tag long */
+/**
+ * @module-tag long
+ * @module-tag docker
+ * @module-tag systemd
+ */
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';

@@ -1,6 +1,7 @@
 /**
  * Asks etcd and Quorate the same questions, and expects the same answers.
  * @module-tag etcd
+ * @module-tag long
  */
 import { sample } from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';

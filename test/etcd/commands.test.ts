@@ -1,4 +1,7 @@
-/** @module-tag etcd */
+/**
+ * @module-tag etcd
+ * @module-tag long
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';

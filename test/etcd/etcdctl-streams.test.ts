@@ -1,4 +1,7 @@
-/** @module-tag etcd */
+/**
+ * @module-tag etcd
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';

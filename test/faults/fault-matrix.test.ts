@@ -1,3 +1,7 @@
+/**
+ * @module-tag linux
+ * @module-tag long
+ */
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { ROWS } from '../matrix/rows.ts';
 import { withFaults } from '../support/faults/with-faults.ts';
@@ -18,6 +22,6 @@ for (const scenario of scenarios.filter(
 )) {
   const needsShim = scenario.needs.some((fault) => FAULTS_OF_THE_SHIM.has(fault));
   testScenario(scenario, (plan) => Cluster.start(withFaults(plan)), {
-    tags: needsShim ? ['long', 'cc'] : ['long'],
+    tags: needsShim ? ['cc'] : [],
   });
 }

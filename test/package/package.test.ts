@@ -146,7 +146,9 @@ const CONSUMERS = [
   ['5.9.3', { module: 'commonjs', moduleResolution: 'node10' }],
 ] as const;
 
-test('programs that are compiled to CommonJS or to modules find the types in the usual configurations', async () => {
+test('programs that are compiled to CommonJS or to modules find the types in the usual configurations', {
+  tags: ['long'],
+}, async () => {
   const program = `
     import { connect, QuorateError, type Db } from 'quorate';
     import { startNode } from 'quorate/server';
@@ -190,7 +192,9 @@ test('programs that are compiled to CommonJS or to modules find the types in the
   }
 });
 
-test('the types of an embedded node require those of Node.js, and no others', async () => {
+test('the types of an embedded node require those of Node.js, and no others', {
+  tags: ['long'],
+}, async () => {
   const types = path.join(installed.folder, 'node_modules/@types');
   await mkdir(types, { recursive: true });
   await symlink(path.join(ROOT, 'node_modules/@types/node'), path.join(types, 'node'));

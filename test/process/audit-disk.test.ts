@@ -1,4 +1,8 @@
-/** Tests the audit trail's file on a disk that fills up. */
+/**
+ * Tests the audit trail's file on a disk that fills up.
+ * @module-tag long
+ * @module-tag mount
+ */
 import { mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -15,13 +19,13 @@ const RECORDS = 1_000;
 /** Room for some of the records and a part of the next one. */
 const ROOM_BYTES = 64 * 1_024;
 
-test('a line that a full disk has truncated is written again, and no record is missing', async (context) => {
+test('a line that a full disk has truncated is written again, and no record is missing', async () => {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-audit-'));
   const leftovers = new Leftovers();
   leftovers.folder(folder);
   try {
     const disks = await SmallDisk.mountAll(['audit'], folder);
-    if (typeof disks === 'string') return context.skip(disks);
+    if (typeof disks === 'string') throw new Error(disks);
     const disk = disks.get('audit') ?? expect.unreachable('it was made');
     const logs: string[] = [];
     const note = (_data: object, message: string): void => void logs.push(message);

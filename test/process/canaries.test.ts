@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { fileURLToPath } from 'node:url';
 
 import { expect, test } from 'vitest';
@@ -42,7 +43,9 @@ test.for(PATCHED)('the scenario detects $variant', async ({ patch, scenario, rea
   }
 });
 
-test('after a power cut, the audit reports acknowledged writes that were never synced', async (context) => {
+test('after a power cut, the audit reports acknowledged writes that were never synced', {
+  tags: ['cc'],
+}, async (context) => {
   // Nodes that have detected the loss never elect a leader, so the run must not wait for one.
   expect(await complaintsOf(context, powerCutAfterLies, { endAfter: LOST })).toMatch(LOST);
 });

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { symlink, truncate } from 'node:fs/promises';
 import path from 'node:path';
 import { connect } from 'quorate';

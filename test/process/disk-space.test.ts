@@ -1,3 +1,7 @@
+/**
+ * @module-tag long
+ * @module-tag mount
+ */
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 
@@ -28,10 +32,8 @@ const MINUTE_MS = 60_000;
 /** The limit of row 31 in docs/fault-matrix.md. */
 const BACK_MS = 10_000;
 
-test('one, two and then three disks fill up: no acknowledged write is lost, deletes work, and puts resume by themselves', async (context) => {
-  const made = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
-  if (typeof made === 'string') return context.skip(made);
-  await using disks = made;
+test('one, two and then three disks fill up: no acknowledged write is lost, deletes work, and puts resume by themselves', async () => {
+  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
   const { cluster } = disks;
   const db = await cluster.connect();
   for (const key of ['old/0', 'old/1']) await db.put(key, 'to be deleted');
@@ -69,10 +71,8 @@ test('one, two and then three disks fill up: no acknowledged write is lost, dele
   expect(new Set((await caughtUp(cluster)).map(({ digest }) => digest)).size).toBe(1);
 });
 
-test('deleting data frees disk space, also if that data has filled the disks', async (context) => {
-  const made = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
-  if (typeof made === 'string') return context.skip(made);
-  await using disks = made;
+test('deleting data frees disk space, also if that data has filled the disks', async () => {
+  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
   const { cluster } = disks;
   const db = await cluster.connect();
   await db.put('kept', 'whole');
@@ -98,10 +98,8 @@ test.for<readonly [string, boolean]>([
   ['also after all nodes were started again', true],
 ])(
   'when other files leave only half of the reserve free, all keys can be deleted, and %s',
-  async ([, restarts], context) => {
-    const made = await ClusterOnDisks.start('--disk-reserve-bytes', String(SMALL_RESERVE));
-    if (typeof made === 'string') return context.skip(made);
-    await using disks = made;
+  async ([, restarts]) => {
+    await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(SMALL_RESERVE));
     const { cluster } = disks;
     const db = await cluster.connect();
     const value = randomBytes(512 * 1_024);
@@ -135,10 +133,8 @@ test.for<readonly [string, boolean]>([
   },
 );
 
-test('a node stops before its disk is full, waits when it is started again, and resumes by itself', async (context) => {
-  const made = await ClusterOnDisks.start('--disk-reserve-bytes', String(LARGE_RESERVE));
-  if (typeof made === 'string') return context.skip(made);
-  await using disks = made;
+test('a node stops before its disk is full, waits when it is started again, and resumes by itself', async () => {
+  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(LARGE_RESERVE));
   const { cluster } = disks;
   const db = await cluster.connect();
   const load = new PutLoad(db);
@@ -164,10 +160,8 @@ test('a node stops before its disk is full, waits when it is started again, and 
   expect(new Set((await caughtUp(cluster)).map(({ digest }) => digest)).size).toBe(1);
 });
 
-test('without monitoring, disks fill up completely: the first failed write ends each node, and no acknowledged write is lost', async (context) => {
-  const made = await ClusterOnDisks.start('--disk-reserve-bytes', '0');
-  if (typeof made === 'string') return context.skip(made);
-  await using disks = made;
+test('without monitoring, disks fill up completely: the first failed write ends each node, and no acknowledged write is lost', async () => {
+  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', '0');
   const { cluster } = disks;
   const db = await cluster.connect();
   const load = new PutLoad(db);

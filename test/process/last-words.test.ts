@@ -1,4 +1,7 @@
-/** Tests the last output of commands before they end, with slow readers and full disks. */
+/**
+ * Tests the last output of commands before they end, with slow readers and full disks.
+ * @module-tag long
+ */
 import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { mkdtemp, writeFile } from 'node:fs/promises';
@@ -33,10 +36,11 @@ test.for([
   ],
 ] as const)(
   'after a failed sync the last words reach a reader that is slow, with the log level %s',
-  async ([logLevel, words], context) => {
+  { tags: ['cc'] },
+  async ([logLevel, words]) => {
     await using place = await Place.make();
     const faults = buildMachineFaults(place.folder);
-    if ('why' in faults) return context.skip(faults.why);
+    if ('why' in faults) throw new Error(faults.why);
     const machine = new Machine(faults.library, place.folder, 'n1');
     const go = path.join(place.folder, 'go');
     const node = place.start(SLOW_LOG_READER, ['--log-level', logLevel], { ...machine.env, GO: go });
@@ -61,7 +65,9 @@ test('a slow reader receives the whole result', async () => {
   expect(await said).toMatch(/^\d+\.\d+\.\d+\n$/u);
 });
 
-test('a node whose log cannot be written, as on a full disk, continues to serve', async () => {
+test('a node whose log cannot be written, as on a full disk, continues to serve', {
+  tags: ['linux'],
+}, async () => {
   await using place = await Place.make();
   const node = place.start('exec "$@" 2>/dev/full', [], {});
   await ready(node);

@@ -24,7 +24,9 @@ test('three nodes keep every acknowledged record at its revision when the leader
   await verify(cluster, db, load, terms);
 });
 
-test('five nodes keep every acknowledged record at its revision when two leaders are killed and stay down', async () => {
+test('five nodes keep every acknowledged record at its revision when two leaders are killed and stay down', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 5 });
   const db = await cluster.connect(NO_SESSION);
   const terms: number[] = [];

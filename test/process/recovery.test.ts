@@ -24,6 +24,7 @@ const DAMAGES: readonly { readonly name: string; readonly inflict: (log: string)
 
 test.each(DAMAGES)(
   'a node recovers by itself with every acknowledged record when $name',
+  { tags: ['long'] },
   async ({ inflict }) => {
     await using cluster = await startCluster();
     const db = await cluster.connect();
@@ -47,7 +48,9 @@ test.each(DAMAGES)(
   },
 );
 
-test('of two nodes, one that lost its log waits, and the other explains how to continue with its own data', async () => {
+test('of two nodes, one that lost its log waits, and the other explains how to continue with its own data', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ nodes: 2 });
   const db = await cluster.connect();
   await db.put('before', 'damage');
@@ -62,7 +65,9 @@ test('of two nodes, one that lost its log waits, and the other explains how to c
   });
 });
 
-test('while another node is down, a node that lost data waits to be admitted, also after restarts, and serves nothing', async () => {
+test('while another node is down, a node that lost data waits to be admitted, also after restarts, and serves nothing', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   const db = await cluster.connect();
   await db.put('before', 'damage');

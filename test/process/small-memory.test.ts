@@ -1,3 +1,7 @@
+/**
+ * @module-tag long
+ * @module-tag cgroups
+ */
 import { randomBytes } from 'node:crypto';
 
 import { expect, test } from 'vitest';
@@ -35,10 +39,8 @@ class SmallNode implements AsyncDisposable {
     this.cluster = cluster;
   }
 
-  /** Returns the reason if that is not possible: control groups need Linux and root. */
-  static async of(bytes: number, valueBytesMax: number): Promise<SmallNode | string> {
-    const limit = await MemoryLimit.of(bytes / MIB).catch(({ message }: Error) => message);
-    if (typeof limit === 'string') return limit;
+  static async of(bytes: number, valueBytesMax: number): Promise<SmallNode> {
+    const limit = await MemoryLimit.of(bytes / MIB);
     const args = ['--value-bytes-max', String(valueBytesMax)];
     return new SmallNode(limit, await Cluster.plan({ nodes: 1, cgroup: limit.folder, args }));
   }
@@ -51,10 +53,8 @@ class SmallNode implements AsyncDisposable {
 
 test.for(LOADS)(
   'with the least allowed memory, a node survives 16 writers of $valueBytes bytes each, and a restart after them',
-  async ({ valueBytesMax, valueBytes, writes, keys }, context) => {
-    const small = await SmallNode.of(smallestMemoryFor(valueBytesMax), valueBytesMax);
-    if (typeof small === 'string') return context.skip(small);
-    await using running = small;
+  async ({ valueBytesMax, valueBytes, writes, keys }) => {
+    await using running = await SmallNode.of(smallestMemoryFor(valueBytesMax), valueBytesMax);
     const { cluster } = running;
     await cluster.startAll();
     const [node] = cluster.nodes;
@@ -76,16 +76,11 @@ test.for(LOADS)(
   },
 );
 
-test.for(LOADS)(
-  'with less memory, `start` refuses and says how much it needs',
-  async ({ valueBytesMax }, context) => {
-    const neededBytes = smallestMemoryFor(valueBytesMax);
-    const small = await SmallNode.of(neededBytes - 8 * MIB, valueBytesMax);
-    if (typeof small === 'string') return context.skip(small);
-    await using running = small;
-    const [node] = running.cluster.nodes;
-    node?.launch();
-    expect(await node?.exit).toEqual({ code: EXIT_USAGE, signal: null });
-    expect(node?.tail()).toContain(`a node needs ${neededBytes / MIB} MiB`);
-  },
-);
+test.for(LOADS)('with less memory, `start` refuses and says how much it needs', async ({ valueBytesMax }) => {
+  const neededBytes = smallestMemoryFor(valueBytesMax);
+  await using running = await SmallNode.of(neededBytes - 8 * MIB, valueBytesMax);
+  const [node] = running.cluster.nodes;
+  node?.launch();
+  expect(await node?.exit).toEqual({ code: EXIT_USAGE, signal: null });
+  expect(node?.tail()).toContain(`a node needs ${neededBytes / MIB} MiB`);
+});

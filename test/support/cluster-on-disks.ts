@@ -18,15 +18,15 @@ export class ClusterOnDisks implements AsyncDisposable {
     this.#leftovers = leftovers;
   }
 
-  /** Resolves when all nodes are ready. Returns the reason if this machine does not support such disks. */
-  static async start(...args: readonly string[]): Promise<ClusterOnDisks | string> {
+  /** Resolves when all nodes are ready. */
+  static async start(...args: readonly string[]): Promise<ClusterOnDisks> {
     const folder = await mkdtemp(path.join(tmpdir(), 'quorate-disks-'));
     const leftovers = new Leftovers();
     leftovers.folder(folder);
     const disks = await SmallDisk.mountAll(['n1', 'n2', 'n3'], folder);
     if (typeof disks === 'string') {
       await leftovers.close();
-      return disks;
+      throw new Error(disks);
     }
     const made = new ClusterOnDisks(await planCluster({ args }), disks, leftovers);
     try {

@@ -1,4 +1,9 @@
-/** Follows docs/operations.md with the commands that it extracts from the page. programs.ts lists what is not real here. */
+/**
+ * Follows docs/operations.md with the commands that it extracts from the page. programs.ts lists what is not real here.
+ * @module-tag long
+ * @module-tag linux
+ * @module-tag curl
+ */
 import { X509Certificate } from 'node:crypto';
 import dns from 'node:dns';
 import { once } from 'node:events';
@@ -21,7 +26,6 @@ const TEN_LINES = 'Try it in ten lines';
 const ADDRESSES = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const [N1, N2, N3] = ADDRESSES;
 const SCHEDULED_BACKUP = 'quorate-2026-12-22T10-36-46-123Z.snapshot';
-const NEEDS_LINUX = 'only Linux has a loopback address for each machine';
 /** Not a guarantee, only a timeout: the test starts some sixty processes, one after the other. */
 const TIMEOUT_MS = 600_000;
 const PATIENT = { timeoutMs: 30_000 };
@@ -92,8 +96,7 @@ class Operator {
 
 test(
   'an operator who follows the page installs, secures, restarts and repairs a cluster, and uses every command',
-  async (context) => {
-    if (process.platform !== 'linux') return context.skip(NEEDS_LINUX);
+  async () => {
     const operator = new Operator(await Site.create());
     await install(operator);
     await secure(operator);
@@ -107,11 +110,10 @@ test(
   TIMEOUT_MS,
 );
 
-test('the ten lines are the same in the README, and give each of three clients only its rights', async (context) => {
+test('the ten lines are the same in the README, and give each of three clients only its rights', async () => {
   const [lines = ''] = codeBelow(PAGE, TEN_LINES, 'sh');
   expect(codeBelow('README.md', 'A secured cluster in ten lines', 'sh')).toEqual([lines]);
   expect(lines.trim().split('\n')).toHaveLength(10);
-  if (process.platform !== 'linux') return context.skip(NEEDS_LINUX);
   const site = await Site.create();
   expect(await site.type(lines)).toContain('"id":"n1"');
 

@@ -26,7 +26,7 @@ test('a demo without enough disk space leaves no folder behind', async () => {
   expect(await readdir(parent)).toEqual([]);
 });
 
-test('a backup without enough disk space fails', async () => {
+test('a backup without enough disk space fails', { tags: ['linux'] }, async () => {
   await using target = await open('/dev/full', 'w');
   const pieces = (async function* () {
     yield Buffer.from('a');
