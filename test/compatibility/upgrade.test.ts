@@ -29,42 +29,40 @@ afterAll(async () => {
   await next.dispose();
 });
 
-test(
-  'no client call fails during a partial upgrade, a rollback and a full upgrade, even if the leader is killed',
-  { tags: ['long'] },
-  async () => {
-    await using cluster = await startCluster({ nodes: 3 });
-    const writer = new SteadyWriter(await cluster.connect());
-    const [n1, n2, n3] = cluster.nodes;
-    if (n1 === undefined || n2 === undefined || n3 === undefined) throw new Error('three nodes');
+test('no client call fails during a partial upgrade, a rollback and a full upgrade, even if the leader is killed', {
+  tags: ['long'],
+  timeout: TIMEOUT_MS,
+}, async () => {
+  await using cluster = await startCluster({ nodes: 3 });
+  const writer = new SteadyWriter(await cluster.connect());
+  const [n1, n2, n3] = cluster.nodes;
+  if (n1 === undefined || n2 === undefined || n3 === undefined) throw new Error('three nodes');
 
-    for (const node of [n1, n2]) await replace(cluster, node, next.main);
-    await killLeader(cluster);
-    for (const node of [n1, n2]) await replace(cluster, node);
-    expect(await levels(cluster)).toEqual(['0.2', '0.2', '0.2']);
+  for (const node of [n1, n2]) await replace(cluster, node, next.main);
+  await killLeader(cluster);
+  for (const node of [n1, n2]) await replace(cluster, node);
+  expect(await levels(cluster)).toEqual(['0.2', '0.2', '0.2']);
 
-    for (const node of [n1, n2, n3]) await replace(cluster, node, next.main);
-    await waitFor('the next feature level', async () =>
-      (await levels(cluster)).every((level) => level === '0.3') ? true : undefined,
-    );
-    await killLeader(cluster);
-    const written = writer.acknowledged.size;
-    await waitFor('more writes', () => (writer.acknowledged.size > written + 100 ? true : undefined));
-    await writer.stop();
-    expect(writer.failures).toEqual([]);
-    expect(await missing(cluster, writer)).toEqual([]);
+  for (const node of [n1, n2, n3]) await replace(cluster, node, next.main);
+  await waitFor('the next feature level', async () =>
+    (await levels(cluster)).every((level) => level === '0.3') ? true : undefined,
+  );
+  await killLeader(cluster);
+  const written = writer.acknowledged.size;
+  await waitFor('more writes', () => (writer.acknowledged.size > written + 100 ? true : undefined));
+  await writer.stop();
+  expect(writer.failures).toEqual([]);
+  expect(await missing(cluster, writer)).toEqual([]);
 
-    await n1.stop();
-    n1.use();
-    n1.launch();
-    expect((await n1.exit).code).not.toBe(0);
-    expect(n1.tail()).toContain('FORMAT_UNSUPPORTED');
-    expect(n1.tail()).toContain('Start Quorate 0.3 or later');
-    n1.use(next.main);
-    await n1.start();
-  },
-  TIMEOUT_MS,
-);
+  await n1.stop();
+  n1.use();
+  n1.launch();
+  expect((await n1.exit).code).not.toBe(0);
+  expect(n1.tail()).toContain('FORMAT_UNSUPPORTED');
+  expect(n1.tail()).toContain('Start Quorate 0.3 or later');
+  n1.use(next.main);
+  await n1.start();
+});
 
 /** The client of this tree, and that of the next version. */
 type Connect = typeof connect;
@@ -102,7 +100,7 @@ test('the package file of every released version exists', () => {
 
 test.each(PREDECESSORS)(
   'a cluster of the released package %s is upgraded to this version, and clients of both see no failed call',
-  { tags: ['long'] },
+  { tags: ['long'], timeout: TIMEOUT_MS },
   async (version) => {
     await using released = await installPackage(packageOf(version));
     const dist = path.join(released.folder, 'node_modules/quorate/dist');
@@ -125,7 +123,6 @@ test.each(PREDECESSORS)(
       expect(await newClient.count({ prefix: `${at}/` })).toBe(acknowledged.size);
     }
   },
-  TIMEOUT_MS,
 );
 
 function packageOf(version: string): string {
