@@ -1,15 +1,17 @@
 /**
- * One project for each tier (`vitest --project unit`). `scripts/test.mjs` selects tests with two variables; without them
+ * One project for each tier (`vitest --project unit`). `scripts/test.mjs` sets the variables below; without them
  * vitest runs the long tests too, and assumes that the machine lacks nothing.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { Reporter } from './scripts/suite/reporter.mjs';
 import { TIERS, type Tier } from './scripts/suite/tiers.mjs';
 import { plainExports } from './test/support/plain-exports.ts';
 
 const SHORT = process.env['QUORATE_TESTS'] === 'short';
 const LACKS = process.env['QUORATE_LACKS']?.split(',') ?? [];
+const OUTCOMES_FILE = process.env['QUORATE_OUTCOMES'];
 
 /**
  * These tiers start over a thousand processes and download nothing. If the machine sets NODE_EXTRA_CA_CERTS, each process
@@ -74,6 +76,9 @@ export default defineConfig({
     pool: 'forks',
     maxWorkers: 2,
     passWithNoTests: true,
+    ...(OUTCOMES_FILE === undefined
+      ? {}
+      : { reporters: [new Reporter({ outcomesFile: OUTCOMES_FILE, short: SHORT })] }),
     projects: TIERS.filter(isWanted).flatMap(projectsOf),
   },
 });

@@ -151,7 +151,7 @@ async function runTests(tiers, env) {
   const file = path.join(folder, 'outcomes.json');
   const vitest = [path.join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run'];
   // The pattern also matches the second project of a shared tier.
-  const args = [...tiers.map(({ name }) => `--project=${name}*`), '--reporter=./scripts/suite/reporter.mjs'];
+  const args = tiers.map(({ name }) => `--project=${name}*`);
   try {
     const code = await execute(process.execPath, [...vitest, ...args], { ...env, QUORATE_OUTCOMES: file });
     /** @type {Outcome[]} */

@@ -1,6 +1,6 @@
 /**
  * Vitest's reporter for the test commands. Vitest counts a test that is not selected as skipped; this reporter leaves
- * such tests out, and writes the outcomes of the others to the file that `QUORATE_OUTCOMES` names.
+ * such tests out, and writes the outcomes of the others to a file.
  * @typedef {import('./summary.mjs').Outcome} Outcome
  */
 import { writeFileSync } from 'node:fs';
@@ -9,14 +9,20 @@ import { DefaultReporter } from 'vitest/node';
 
 const SLOW_MS = 2_000;
 
-export default class Reporter extends DefaultReporter {
-  constructor() {
+export class Reporter extends DefaultReporter {
+  #outcomesFile;
+  #short;
+
+  /** @param {{ outcomesFile: string, short: boolean }} options `short` if the long tests are not selected */
+  constructor({ outcomesFile, short }) {
     super({ summary: false });
+    this.#outcomesFile = outcomesFile;
+    this.#short = short;
   }
 
   /** @override @param {import('vitest/node').TestModule} file */
   printTestModule(file) {
-    const outcomes = outcomesOf(file);
+    const outcomes = outcomesOf(file, this.#short);
     if (outcomes.length === 0 && file.state() !== 'failed') return;
     const counts = ['passed', 'failed', 'skipped'].flatMap((state) => {
       const count = outcomes.filter((each) => each.state === state).length;
@@ -32,14 +38,13 @@ export default class Reporter extends DefaultReporter {
 
   /** Vitest calls this after it has printed the errors. The test command prints the summary. @override */
   reportTestSummary() {
-    const outcomes = this.ctx.state.getTestModules().flatMap(outcomesOf);
-    writeFileSync(String(process.env['QUORATE_OUTCOMES']), JSON.stringify(outcomes));
+    const outcomes = this.ctx.state.getTestModules().flatMap((file) => outcomesOf(file, this.#short));
+    writeFileSync(this.#outcomesFile, JSON.stringify(outcomes));
   }
 }
 
-/** @param {import('vitest/node').TestModule} file @returns {Outcome[]} */
-function outcomesOf(file) {
-  const short = process.env['QUORATE_TESTS'] === 'short';
+/** @param {import('vitest/node').TestModule} file @param {boolean} short @returns {Outcome[]} */
+function outcomesOf(file, short) {
   return [...file.children.allTests()]
     .filter(({ tags }) => !(short && tags.includes('long')))
     .map((test) => {
