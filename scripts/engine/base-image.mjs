@@ -29,8 +29,10 @@ const TOOLS = FAULT_TOOLS.filter(({ optional }) => optional !== true);
 export async function provideBaseImages(dockerfile, env, print) {
   const wanted = /^ARG BASE_IMAGE=(\S+)$/mu.exec(dockerfile)?.[1];
   if (wanted === undefined) throw new Error('cluster/Dockerfile names no BASE_IMAGE');
-  const official = { base: wanted, tools: `quorate-tools:${wanted.replaceAll(/[^\w.-]/gu, '-')}` };
-  const name = `quorate-tools:local-${process.versions.node}-${process.arch}`;
+  // A new tool needs a new image.
+  const prefix = `quorate-tools:${TOOLS.map(({ program }) => program).join('-')}`;
+  const official = { base: wanted, tools: `${prefix}-${wanted.replaceAll(/[^\w.-]/gu, '-')}` };
+  const name = `${prefix}-local-${process.versions.node}-${process.arch}`;
   const local = { base: name, tools: name };
   for (const images of [official, local]) if (await exist(images, env)) return images;
   if (await download(official, env)) return official;

@@ -19,6 +19,7 @@ export const COMPILER = { program: 'cc', packages: ['gcc', 'libc6-dev'], optiona
 export const FAULT_TOOLS = [
   { program: 'nft', packages: ['nftables'] },
   { program: 'ss', packages: ['iproute2'] },
+  { program: 'fallocate', packages: ['util-linux'] },
   COMPILER,
 ];
 

@@ -17,7 +17,7 @@ export function nodeImage(): string {
   return provided('QUORATE_TEST_IMAGE');
 }
 
-/** Returns the image with Node, nft and ss. */
+/** Returns the image with Node and the programs for faults. */
 export function toolsImage(): string {
   return provided('QUORATE_TEST_TOOLS_IMAGE');
 }

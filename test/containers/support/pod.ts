@@ -27,7 +27,7 @@ export interface Pod {
    * it.
    */
   readonly mac: string;
-  /** Runs node, nft or ss in the host, as its root. */
+  /** Runs a program of the tools image in the host, as its root. */
   readonly run: Run;
 }
 

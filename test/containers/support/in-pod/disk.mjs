@@ -1,4 +1,5 @@
 /** `node disk.mjs ACTION DATA_DIRECTORY [NUMBER]` changes the volume of a host for ../disk.ts. */
+import { execFileSync } from 'node:child_process';
 import { chown, mkdir, open, readdir, rm, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -7,6 +8,8 @@ import { forgetUnsynced } from '../../../support/faults/unsynced.mjs';
 
 /** The value of `statfs` for tmpfs on Linux. */
 const TMPFS = 0x01_02_19_94;
+/** The node can write this much while most of the disk is being filled. */
+const REST_BYTES = 8 * 1024 * 1024;
 const CHUNK = Buffer.alloc(1024 * 1024);
 
 const [action, data = '', number] = process.argv.slice(2);
@@ -38,14 +41,17 @@ switch (action) {
 async function fill(leavingBytes) {
   // An ordinary volume shares the disk of the engine's machine.
   if ((await statfs(data)).type !== TMPFS) throw new Error('only a cluster with `ownDisks` can fill a disk');
+  const excessBytes = async () => {
+    const { bavail, bsize } = await statfs(data);
+    return bavail * bsize - leavingBytes;
+  };
+  // Writing all of it takes seconds on a busy machine, which a scenario would count as the cluster's time.
+  const mostBytes = (await excessBytes()) - REST_BYTES;
+  if (mostBytes > 0) execFileSync('fallocate', ['--length', String(mostBytes), filler]);
   const file = await open(filler, 'a');
   try {
-    for (;;) {
-      const { bavail, bsize } = await statfs(data);
-      const excessBytes = bavail * bsize - leavingBytes;
-      if (excessBytes <= 0) return;
-      await file.write(CHUNK, 0, Math.min(CHUNK.length, excessBytes));
-    }
+    for (let left = await excessBytes(); left > 0; left = await excessBytes())
+      await file.write(CHUNK, 0, Math.min(CHUNK.length, left));
   } catch (error) {
     // The node can take the last blocks first.
     if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error;
