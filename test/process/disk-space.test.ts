@@ -13,6 +13,7 @@ import { lostPuts, PutLoad } from '../support/put-load.ts';
 import { milliseconds, report } from '../support/report.ts';
 import { quorate } from '../cli/cli-process.ts';
 import { ClusterOnDisks } from '../support/cluster-on-disks.ts';
+import { testOverTrials } from '../support/trials.ts';
 
 const MIB = 1_024 * 1_024;
 const RESERVE = 64 * MIB;
@@ -32,44 +33,48 @@ const MINUTE_MS = 60_000;
 /** The limit of row 31 in docs/fault-matrix.md. */
 const BACK_MS = 10_000;
 
-test('one, two and then three disks fill up: no acknowledged write is lost, deletes work, and puts resume by themselves', async () => {
-  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
-  const { cluster } = disks;
-  const db = await cluster.connect();
-  for (const key of ['old/0', 'old/1']) await db.put(key, 'to be deleted');
-  const load = new PutLoad(db);
-  await morePuts(load);
+testOverTrials(
+  'one, two and then three disks fill up: no acknowledged write is lost, deletes work, and puts resume by themselves',
+  {},
+  async (bound) => {
+    await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
+    const { cluster } = disks;
+    const db = await cluster.connect();
+    for (const key of ['old/0', 'old/1']) await db.put(key, 'to be deleted');
+    const load = new PutLoad(db);
+    await morePuts(load);
 
-  const first = await cluster.leader();
-  await disks.diskOf(first).leave(SHORT);
-  await waitFor('another leads', async () => ((await cluster.leader()) === first ? undefined : true));
-  await morePuts(load);
-  expect(load.failures).not.toContain('NO_SPACE');
+    const first = await cluster.leader();
+    await disks.diskOf(first).leave(SHORT);
+    await waitFor('another leads', async () => ((await cluster.leader()) === first ? undefined : true));
+    await morePuts(load);
+    expect(load.failures).not.toContain('NO_SPACE');
 
-  const others = cluster.nodes.filter((node) => node !== first);
-  for (const [place, node] of others.entries()) {
-    await disks.diskOf(node).leave(SHORT);
-    await waitFor('all know who is short', async () => {
-      const statuses = await Promise.all(cluster.nodes.map((each) => cluster.status(each)));
-      return statuses.every(({ shortOfSpace }) => shortOfSpace.length === place + 2) ? true : undefined;
-    });
-    await refusesPuts(cluster, db);
-    await deletes(db, `old/${place}`);
-  }
-  const acknowledged = load.acknowledged.size;
+    const others = cluster.nodes.filter((node) => node !== first);
+    for (const [place, node] of others.entries()) {
+      await disks.diskOf(node).leave(SHORT);
+      await waitFor('all know who is short', async () => {
+        const statuses = await Promise.all(cluster.nodes.map((each) => cluster.status(each)));
+        return statuses.every(({ shortOfSpace }) => shortOfSpace.length === place + 2) ? true : undefined;
+      });
+      await refusesPuts(cluster, db);
+      await deletes(db, `old/${place}`);
+    }
+    const acknowledged = load.acknowledged.size;
 
-  const freedAt = performance.now();
-  await disks.freeAll();
-  await morePuts(load);
-  const backMs = performance.now() - freedAt;
-  await load.stop();
-  report(
-    `${acknowledged} puts acknowledged before; served ${milliseconds(backMs)} after there was space again`,
-  );
-  expect(backMs).toBeLessThan(BACK_MS);
-  expect(await lostPuts(db, load)).toEqual([]);
-  expect(new Set((await caughtUp(cluster)).map(({ digest }) => digest)).size).toBe(1);
-});
+    const freedAt = performance.now();
+    await disks.freeAll();
+    await morePuts(load);
+    const backMs = performance.now() - freedAt;
+    await load.stop();
+    report(
+      `${acknowledged} puts acknowledged before; served ${milliseconds(backMs)} after there was space again`,
+    );
+    bound(() => expect(backMs).toBeLessThan(BACK_MS));
+    expect(await lostPuts(db, load)).toEqual([]);
+    expect(new Set((await caughtUp(cluster)).map(({ digest }) => digest)).size).toBe(1);
+  },
+);
 
 test('deleting data frees disk space, also if that data has filled the disks', async () => {
   await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
