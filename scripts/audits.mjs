@@ -11,9 +11,10 @@
  * Prints one JSON line per run to standard output. Exits with 1 if a run failed.
  */
 import { randomInt } from 'node:crypto';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
+import { editsOf } from '../test/planted/bug.mjs';
+import { bugNamed } from '../test/planted/bugs.mjs';
 import { Build } from './planted/build.mjs';
 import { numberOf } from './support/number-of.mjs';
 
@@ -27,7 +28,9 @@ const { values } = parseArgs({
   },
 });
 
-const build = await Build.make(fileURLToPath(new URL('..', import.meta.url)), values.bug ?? null);
+const edits = values.bug === undefined ? [] : editsOf(bugNamed(values.bug));
+const sound = await Build.sound();
+const build = await Build.edited(edits, sound.entry).finally(() => sound.dispose());
 try {
   /** @type {typeof import('../src/sim/index.ts')} */
   const { auditSessions } = await import(build.entry);

@@ -1,16 +1,17 @@
-/** A built copy of the source, with or without a planted bug. It is deleted on disposal. */
+/** A built copy of the source, as it is or with edits such as a planted bug. It is deleted on disposal. */
 import { execFile } from 'node:child_process';
-import { access, cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { access, cp, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { transform } from 'esbuild';
 
-/** Matches a file that the patch changes. */
-const TOUCHED = /^\+\+\+ b\/(src\/\S+\.ts)/gmu;
+import { editedSources, ROOT } from './edits.mjs';
+
+/** @typedef {import('./edits.mjs').Edit} Edit */
+
 /** Does the same as tsc's `rewriteRelativeImportExtensions`. */
 const RELATIVE_IMPORT = /(\b(?:from|import)\b\s*\(?\s*["']\.[^"']*)\.ts(["'])/gu;
-const NEEDED = ['src', 'package.json', 'tsconfig.json', 'tsconfig.build.json'];
 
 export class Build {
   /** The copy's `quorate/testing`. */
@@ -29,36 +30,26 @@ export class Build {
     this.client = path.join(folder, 'dist', 'client', 'index.js');
   }
 
-  /** @param {string} root of the repository @param {string | null} bug its name in test/planted; null for sound code */
-  static async make(root, bug) {
-    const patch = bug === null ? null : patchOf(root, bug);
-    return await Build.#in(bug ?? 'sound', async (build) => await build.#make(root, patch));
+  /** Builds the source as it is. */
+  static async sound() {
+    return await Build.#in(async (build) => await build.#make());
   }
 
   /**
-   * Copies a build without bugs and compiles only the files that the patch changes, which takes a tenth of the time.
-   * @param {string} root of the repository @param {string} patch its path
-   * @param {string} [dist] the build to copy; by default that of `npm run build`
+   * Copies a sound build and compiles only the edited files, which takes a tenth of the time.
+   * @param {readonly Edit[]} edits
+   * @param {string} [soundEntry] `entry` of the build to copy; by default that of `npm run build`
    */
-  static async withPatch(root, patch, dist = path.join(root, 'dist')) {
-    const name = path.basename(patch, '.patch');
-    return await Build.#in(name, async (build) => await build.#copy(root, patch, dist));
+  static async edited(edits, soundEntry = path.join(ROOT, 'dist', 'sim', 'index.js')) {
+    return await Build.#in(async (build) => await build.#copy(edits, path.dirname(path.dirname(soundEntry))));
   }
 
-  /**
-   * As `withPatch`, for a planted bug.
-   * @param {string} root of the repository @param {string} bug its name in test/planted
-   * @param {string} [soundEntry] `entry` of the build to copy
-   */
-  static async planted(root, bug, soundEntry) {
-    const dist = soundEntry === undefined ? undefined : path.dirname(path.dirname(soundEntry));
-    return await Build.withPatch(root, patchOf(root, bug), dist);
-  }
-
-  /** @param {string} name @param {(build: Build) => Promise<void>} fill */
-  static async #in(name, fill) {
-    const build = new Build(await mkdtemp(path.join(tmpdir(), `quorate-${name}-`)));
+  /** @param {(build: Build) => Promise<void>} fill */
+  static async #in(fill) {
+    const build = new Build(await mkdtemp(path.join(tmpdir(), 'quorate-build-')));
     try {
+      await cp(path.join(ROOT, 'package.json'), path.join(build.#folder, 'package.json'));
+      await symlink(path.join(ROOT, 'node_modules'), path.join(build.#folder, 'node_modules'));
       await fill(build);
       return build;
     } catch (error) {
@@ -67,42 +58,25 @@ export class Build {
     }
   }
 
-  /** @param {string} root @param {string | null} patch */
-  async #make(root, patch) {
-    for (const each of NEEDED) {
-      await cp(path.join(root, each), path.join(this.#folder, each), { recursive: true });
-    }
-    await symlink(path.join(root, 'node_modules'), path.join(this.#folder, 'node_modules'));
-    if (patch !== null) await this.#patch(patch);
-    // Ignores type errors, because a planted bug can leave an import unused.
-    const tsc = path.join(root, 'node_modules', '.bin', 'tsc');
-    await this.#run(tsc, ['-p', 'tsconfig.build.json', '--noCheck']);
+  async #make() {
+    const tsc = path.join(ROOT, 'node_modules', '.bin', 'tsc');
+    const project = path.join(ROOT, 'tsconfig.build.json');
+    await this.#run(tsc, ['-p', project, '--outDir', 'dist', '--noCheck', '--declaration', 'false']);
     await access(this.entry);
   }
 
-  /** @param {string} root @param {string} patch @param {string} dist */
-  async #copy(root, patch, dist) {
+  /** @param {readonly Edit[]} edits @param {string} dist */
+  async #copy(edits, dist) {
     await this.#run('cp', ['-R', dist, path.join(this.#folder, 'dist')]);
-    await cp(path.join(root, 'package.json'), path.join(this.#folder, 'package.json'));
-    await symlink(path.join(root, 'node_modules'), path.join(this.#folder, 'node_modules'));
-    const touched = [...(await readFile(patch, 'utf8')).matchAll(TOUCHED)].map(([, file = '']) => file);
-    for (const file of touched) await cp(path.join(root, file), path.join(this.#folder, file));
-    await this.#patch(patch);
-    for (const file of touched) await this.#compile(file);
+    for (const [file, source] of editedSources(edits)) await this.#compile(file, source);
   }
 
-  /** @param {string} file under src */
-  async #compile(file) {
-    const source = await readFile(path.join(this.#folder, file), 'utf8');
+  /** @param {string} file under src @param {string} source */
+  async #compile(file, source) {
     const tsconfigRaw = { compilerOptions: { verbatimModuleSyntax: true } };
     const { code } = await transform(source, { loader: 'ts', target: 'es2023', tsconfigRaw });
     const compiled = file.replace(/^src/u, 'dist').replace(/\.ts$/u, '.js');
     await writeFile(path.join(this.#folder, compiled), code.replaceAll(RELATIVE_IMPORT, '$1.js$2'));
-  }
-
-  /** @param {string} file */
-  async #patch(file) {
-    await this.#run('patch', ['--strip=1', '--batch', '--forward', '--fuzz=0', `--input=${file}`]);
   }
 
   /** @param {string} command @param {readonly string[]} args @returns {Promise<void>} */
@@ -118,9 +92,4 @@ export class Build {
   async dispose() {
     await rm(this.#folder, { recursive: true, force: true });
   }
-}
-
-/** @param {string} root @param {string} bug */
-function patchOf(root, bug) {
-  return path.join(root, 'test', 'planted', `${bug}.patch`);
 }

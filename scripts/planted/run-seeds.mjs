@@ -13,8 +13,6 @@ import { createInterface } from 'node:readline';
  *   readonly reads?: 'every' | 'plain', readonly kinds?: readonly string[],
  * }} Options
  * @typedef {Options & { readonly seed: number }} Job
- * `brokenMax`: the work ends after this many broken seeds.
- * @typedef {Options & { readonly entry: string, readonly seeds: readonly number[], readonly brokenMax?: number }} Work
  * @typedef {{ readonly type: 'held', readonly seed: number, readonly result: RunResult, readonly cpuMs: number }} Held
  * @typedef {{
  *   readonly type: 'broken', readonly seed: number, readonly breach: string, readonly message: string,
@@ -70,24 +68,6 @@ export class SeedProcess {
     this.#child.kill();
     await this.#ended;
   }
-}
-
-/**
- * Returns the outcomes in the order of the seeds. If the process ended or hung during a seed, that is the last one,
- * with the outcome `stuck`.
- * @param {Work} work @returns {Promise<readonly Outcome[]>}
- */
-export async function runSeeds({ entry, seeds, brokenMax = Infinity, ...options }) {
-  const runner = new SeedProcess(entry);
-  /** @type {Outcome[]} */
-  const outcomes = [];
-  for (const seed of seeds) {
-    const outcome = await runner.run({ seed, ...options });
-    outcomes.push(outcome);
-    if (outcome.type === 'stuck' || outcomes.filter(({ type }) => type !== 'held').length >= brokenMax) break;
-  }
-  await runner.close();
-  return outcomes;
 }
 
 /** @param {number} from @param {number} count @returns {readonly number[]} */

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 import { Build } from '../../scripts/planted/build.mjs';
@@ -10,8 +9,8 @@ import { connect } from '../../src/client/index.ts';
 import { type Cluster, type LocalNode, startCluster } from '../support/cluster.ts';
 import { installPackage } from '../support/installed-package.ts';
 import { readText } from '../tidy/repository.ts';
+import { NEXT_VERSION } from './next-version.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const TIMEOUT_MS = 300_000;
 /** The minor versions that have a date in the changelog, the newest first. */
 const RELEASED = readText('CHANGELOG.md').match(/(?<=^## )\d+\.\d+\.0(?= – \d)/gmu) ?? [];
@@ -22,7 +21,7 @@ const PREDECESSORS = RELEASED.slice(0, /^## .*unreleased$/imu.test(readText('CHA
 let next: Build;
 
 beforeAll(async () => {
-  next = await Build.withPatch(ROOT, path.join(ROOT, 'test/compatibility/next-version.patch'));
+  next = await Build.edited(NEXT_VERSION);
 }, TIMEOUT_MS);
 
 afterAll(async () => {

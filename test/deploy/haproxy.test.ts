@@ -13,8 +13,9 @@ import { Build } from '../../scripts/planted/build.mjs';
 import { freePorts } from '../../scripts/support/free-ports.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { connect } from '../../src/client/index.ts';
+import { NEXT_VERSION } from '../compatibility/next-version.ts';
 import { startCluster, type Cluster } from '../support/cluster.ts';
-import { readText, ROOT } from '../tidy/repository.ts';
+import { readText } from '../tidy/repository.ts';
 import { type Program, startProgram } from './support/program.ts';
 
 /** Not a guarantee, only a timeout: the test first compiles the next version. */
@@ -30,7 +31,7 @@ interface Proxy {
 test(
   'clients behind HAProxy see no failed call while each node is restarted with the next version',
   async () => {
-    const next = await Build.withPatch(ROOT, path.join(ROOT, 'test/compatibility/next-version.patch'));
+    const next = await Build.edited(NEXT_VERSION);
     onTestFinished(() => next.dispose());
     await using cluster = await startCluster({ tls: true });
     const { program, any, leader } = await startProxy(cluster);

@@ -1,11 +1,11 @@
 /** @module-tag long */
-import { fileURLToPath } from 'node:url';
-
 import { expect, test } from 'vitest';
 import type { TestContext } from 'vitest';
 
 import { Cluster } from '../../scripts/harness/cluster.mjs';
 import { Build } from '../../scripts/planted/build.mjs';
+import { editsOf } from '../planted/bug.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../planted/canaries.mjs';
 import { withFaults } from '../support/faults/with-faults.ts';
 import { powerCutAfterLies } from '../support/scenarios/machines.ts';
 import { leaderDeaf, leaderIsolated } from '../support/scenarios/partitions.ts';
@@ -13,29 +13,27 @@ import { runScenario } from '../support/scenarios/run-scenario.ts';
 import type { RunOptions } from '../support/scenarios/run-scenario.ts';
 import type { Scenario, StartCluster } from '../support/scenarios/scenario.ts';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-
 /**
  * Proves that the scenarios can fail: each of these unsafe variants must make its scenario fail for the expected
  * reason.
  */
-const PATCHED = [
+const UNSAFE = [
   {
     variant: 'local reads that pass for linearizable',
-    patch: 'canary-local-reads',
+    bug: LOCAL_READS,
     scenario: { ...leaderIsolated, load: { readers: true } },
     reason: /not linearizable/,
   },
   {
     variant: 'a leader without CheckQuorum',
-    patch: 'canary-no-check-quorum',
+    bug: NO_CHECK_QUORUM,
     scenario: leaderDeaf,
     reason: /leads no more: not within/,
   },
 ] as const;
 
-test.for(PATCHED)('the scenario detects $variant', async ({ patch, scenario, reason }, context) => {
-  const build = await Build.planted(ROOT, patch);
+test.for(UNSAFE)('the scenario detects $variant', async ({ bug, scenario, reason }, context) => {
+  const build = await Build.edited(editsOf(bug));
   try {
     expect(await complaintsOf(context, scenario, { main: build.main })).toMatch(reason);
   } finally {

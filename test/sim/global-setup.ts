@@ -1,7 +1,6 @@
 /** Builds the current source once for all files of this project. */
 import type { TestProject } from 'vitest/node';
 import { Build } from '../../scripts/planted/build.mjs';
-import { ROOT } from '../tidy/repository.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -11,7 +10,7 @@ declare module 'vitest' {
 }
 
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
-  const build = await Build.make(ROOT, null);
+  const build = await Build.sound();
   project.provide('soundEntry', build.entry);
   return async () => await build.dispose();
 }

@@ -1,34 +1,39 @@
-import { expect, inject, test } from 'vitest';
-import { Build } from '../../scripts/planted/build.mjs';
-import { plantedBugs } from '../../scripts/planted/patches.mjs';
-import { readKillings, readUnfound } from '../../scripts/planted/records.mjs';
-import { runSeeds } from '../../scripts/planted/run-seeds.mjs';
-import { ROOT } from '../tidy/repository.ts';
-import { TRIED_BUGS } from './tried-bugs.ts';
+import { afterAll, expect, inject, test } from 'vitest';
+import { Hunter, lineOf, type Result, summaryOf } from '../../scripts/planted/hunter.mjs';
+import type { Bug } from '../planted/bug.mjs';
+import { bugNamed, BUGS } from '../planted/bugs.mjs';
 
-test('every planted bug has a seed that finds it, or is listed as not found with a reason', async () => {
-  const [bugs, killings, unfound] = await Promise.all([
-    plantedBugs(ROOT),
-    readKillings(ROOT),
-    readUnfound(ROOT),
-  ]);
-  process.stdout.write(`${Object.keys(killings).length} of ${bugs.length} planted bugs have a seed\n`);
-  expect([...Object.keys(killings), ...Object.keys(unfound)].toSorted()).toEqual(
-    bugs.map(({ name }) => name),
-  );
+/** `npm test` hunts these. Nearly every seed finds them, each by another invariant. */
+const QUICK = [
+  'kv-conflict-takes-revision',
+  'raft-ack-before-fsync',
+  'raft-pre-vote-bumps-term',
+  'storage-vote-forgotten',
+].map(bugNamed);
+
+const hunter = new Hunter(inject('soundEntry'));
+const results: Result[] = [];
+const lines: string[] = [];
+let hunts = 0;
+
+afterAll(async () => {
+  await hunter.close();
+  process.stdout.write(`${[...lines.toSorted(), summaryOf(results, hunts)].join('\n')}\n`);
 });
 
-// seeds.test.ts shows that the unchanged code passes with the same seeds.
-test.concurrent.for(TRIED_BUGS)(
-  'planted bug $name is found by its seed',
-  async ({ name, job: { seed, ...options } }) => {
-    const build = await Build.planted(ROOT, name, inject('soundEntry'));
-    try {
-      expect(await runSeeds({ entry: build.entry, seeds: [seed], ...options })).toMatchObject([
-        { type: 'broken', seed },
-      ]);
-    } finally {
-      await build.dispose();
-    }
-  },
+async function hunt(bug: Bug): Promise<void> {
+  hunts += 1;
+  const result = await hunter.hunt(bug);
+  const line = lineOf(bug.name, result);
+  results.push(result);
+  lines.push(line);
+  expect(result.type, line).not.toBe('missed');
+}
+
+test.concurrent.for(QUICK)('planted bug $name is found', hunt);
+
+test.concurrent.for(BUGS.filter((bug) => !QUICK.includes(bug)))(
+  'planted bug $name is found, unless it is listed without a finder',
+  { tags: ['long'] },
+  hunt,
 );

@@ -8,7 +8,6 @@ import type { Held, Job, Options } from '../../scripts/planted/run-seeds.mjs';
 import { HARM_KINDS, Tally } from '../../src/sim/index.ts';
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { REGRESSIONS } from './regressions.ts';
-import { TRIED_BUGS } from './tried-bugs.ts';
 
 const MINUTES = 2;
 const FULL = jobs(1, 6, { minutes: MINUTES });
@@ -79,10 +78,6 @@ for (const job of FRESH) {
 
 test.concurrent.for(REGRESSIONS)('seed $seed passes for $minutes min: $found', LONG, async (row) => {
   const { found: _, ...job } = row;
-  await pass(job);
-});
-
-test.concurrent.for(TRIED_BUGS)('the seed of planted bug $name passes without the bug', async ({ job }) => {
   await pass(job);
 });
 

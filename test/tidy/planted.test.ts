@@ -1,23 +1,45 @@
-import { spawnSync } from 'node:child_process';
-import path from 'node:path';
+/** `npm test` plants only a few of the bugs, so it would find a row that no longer fits the code only by chance. */
 import { expect, test } from 'vitest';
 
-import { paths, ROOT } from './repository.ts';
+import { type Edit, editedSources } from '../../scripts/planted/edits.mjs';
+import { NEXT_VERSION } from '../compatibility/next-version.ts';
+import { editsOf } from '../planted/bug.mjs';
+import { BUGS } from '../planted/bugs.mjs';
+import { LOCAL_READS, NO_CHECK_QUORUM } from '../planted/canaries.mjs';
+import { paths } from './repository.ts';
 
-const OPTIONS = ['--dry-run', '--strip=1', '--batch', '--forward', '--fuzz=0'];
-
-function complaint(patch: string): string | null {
-  const input = `--input=${path.join(ROOT, patch)}`;
-  const { status, stdout } = spawnSync('patch', [...OPTIONS, input], { cwd: ROOT, encoding: 'utf8' });
-  return status === 0 ? null : `${patch}: ${stdout}`;
+function complaints(where: string, edits: readonly Edit[]): readonly string[] {
+  try {
+    editedSources(edits);
+    return [];
+  } catch (error) {
+    return [`${where}: ${String(error)}`];
+  }
 }
 
-/**
- * The simulator uses only a few of these patches in each run, so it would find one that no longer applies only by
- * chance.
- */
-test('every planted bug and the invented next version fit the code as it is', () => {
-  const patches = paths('test').filter((name) => name.endsWith('.patch'));
-  expect(patches.length).toBeGreaterThan(100);
-  expect(patches.map(complaint).filter((each) => each !== null)).toEqual([]);
+test('the text that a planted bug or the invented next version replaces occurs exactly once', () => {
+  expect(BUGS.length).toBeGreaterThan(100);
+  expect([
+    ...[...BUGS, LOCAL_READS, NO_CHECK_QUORUM].flatMap((bug) =>
+      complaints(`${bug.name} in test/planted`, editsOf(bug)),
+    ),
+    ...complaints('test/compatibility/next-version.ts', NEXT_VERSION),
+  ]).toEqual([]);
+});
+
+test('an edit is refused if its text is missing or ambiguous, whatever its white space', () => {
+  const edit = { file: 'package.json', replace: '' };
+  expect(() => editedSources([{ ...edit, find: 'no such text' }])).toThrow(/0 times, not once\. Update/u);
+  expect(() => editedSources([{ ...edit, find: '"types"' }])).toThrow(/not once\. Add a neighbouring line/u);
+  expect(editedSources([{ ...edit, find: '{ "name":\n"quorate",' }]).get(edit.file)).toMatch(/^\s+"version"/u);
+});
+
+test('each planted bug has its own name', () => {
+  const names = BUGS.map(({ name }) => name);
+  expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
+});
+
+test('a test that is named as the finder of a bug is a file of unit or property tests', () => {
+  const files = new Set([...paths('test/unit'), ...paths('test/property')]);
+  expect(BUGS.filter(({ finder }) => 'test' in finder && !files.has(finder.test)).map(({ name }) => name)).toEqual([]);
 });

@@ -352,6 +352,24 @@ describe('a write in a session', () => {
     ]);
   });
 
+  it('keeps its number and its unknown outcome if a later attempt is refused because of overload', () => {
+    const bench = withSession();
+    const id = bench.submit(INCREMENT, 5_000);
+    const failed = { type: 'failed', id, message: 'not now', details: {} } as const;
+    const nextAttempt = () => {
+      bench.forgetSent();
+      bench.passAlive(500);
+      return ['a:1', 'b:1', 'c:1'].flatMap((address) => writesTo(bench, address).map((write) => ({ address, write })));
+    };
+    bench.say('a:1', { ...failed, code: 'NO_QUORUM', outcome: 'unknown' });
+    const [second] = nextAttempt();
+    expect(second?.write).toBe(`${id} 9/2 back 1 increment`);
+    bench.say(second?.address ?? '', { ...failed, code: 'OVERLOADED', outcome: 'not-applied' });
+    expect(nextAttempt()).toMatchObject([{ write: second?.write }]);
+    bench.passAlive(5_000);
+    expect(bench.result(id)).toMatch(/ unknown$/u);
+  });
+
   it('still gets a sequence number while hundreds of writes that were refused for disk space wait for a retry', () => {
     const bench = withSession({ ...LIMITS, inFlightMax: 2 * WINDOW_MAX });
     const full = { type: 'failed', code: 'NO_SPACE', message: 'full', outcome: 'not-applied' } as const;

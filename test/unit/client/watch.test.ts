@@ -52,6 +52,27 @@ test('a watch from a past revision returns the history since then, with one batc
   });
 });
 
+test('the changes after a snapshot begin with the first write after its revision', async () => {
+  await withStore(async (db, store) => {
+    await db.put('a', 'old');
+    const { watch: serve } = store.node.script;
+    store.node.script = {
+      ...store.node.script,
+      watch: (message, to) => {
+        serve?.(message, to);
+        store.put('a', 'newest');
+      },
+    };
+    const heard: string[] = [];
+    for await (const batch of db.watch('a', { from: 'snapshot' })) {
+      heard.push(shown(batch));
+      if (batch.type === 'changes') break;
+      store.put('a', 'new');
+    }
+    expect(heard).toEqual(['snapshot 2: a=old', '3: a=new']);
+  });
+});
+
 test('a watch from a snapshot marks the last page, also an empty one, and then delivers the later changes', async () => {
   await withStore(async (db, store) => {
     for (const key of ['a', 'b', 'c']) await db.put(key, key);

@@ -21,6 +21,8 @@ test('the leader reports a follower that has lost entries it had acknowledged, a
       450 A finds that B has forgotten what it held
       500 A finds that B has forgotten what it held"
   `);
+  // What B acknowledged before no longer counts towards a commit.
+  expect(cluster.status('A').peers.find(({ id }) => id === 'B')?.match).toBe(0);
 });
 
 test('the leader reports a follower that now has a different entry at an index it had acknowledged', () => {

@@ -22,4 +22,13 @@ describe('an acknowledgement of the disk', () => {
     writes.acknowledge(1);
     expect(writes.durable).toEqual({ ...HARD_STATE, index: 4 });
   });
+
+  test('does not cover entries that replaced those of its write', () => {
+    const writes = new WriteQueue(HARD_STATE, 4);
+    writes.issue(HARD_STATE, 6, 0);
+    writes.truncateFrom(5);
+    writes.issue(HARD_STATE, 5, 0);
+    writes.acknowledge(1);
+    expect(writes.durable.index).toBe(4);
+  });
 });

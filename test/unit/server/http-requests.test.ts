@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { createStateMachine } from '../../../src/kv/index.ts';
+import { AccessRules } from '../../../src/server/authorization/access-rules.ts';
 import { HttpRequests } from '../../../src/server/http/requests.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { Meters } from '../../../src/server/metrics/meters.ts';
@@ -29,7 +30,7 @@ const WRITE: Extract<ClientMessage, { type: 'write' }> = {
 };
 
 /** The routes of a node whose loop never answers. `post` receives the messages. */
-function requests(phase: NodeStatus['phase'], post: (event: LoopEvent) => void = () => {}): HttpRequests {
+function requests(phase: NodeStatus['phase'], post: (event: LoopEvent) => void = () => {}, rules?: AccessRules): HttpRequests {
   let connection = 0;
   const status = { phase, waitingFor: 'opening the log' };
   return new HttpRequests(
@@ -42,6 +43,7 @@ function requests(phase: NodeStatus['phase'], post: (event: LoopEvent) => void =
         machine: createStateMachine(),
       }),
       faults: undefined,
+      rules: rules && { rules },
       changeMembers: () => false,
       nextId: () => (connection += 1),
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
@@ -103,4 +105,11 @@ test('the loop cancels requests of clients that have disconnected', async () => 
   response.emit('close');
   expect(heard).toEqual(['clientOpened', 'clientMessages', 'clientClosed']);
   expect(await open).toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
+});
+
+test('a route that needs a right refuses a caller without it', () => {
+  const http = requests('serving', undefined, AccessRules.parse('token:app readwrite *\ntoken:ops all', 'rules'));
+  const transferBy = (caller: string) => () => http.askedBy(caller).require({ right: 'all' }, 'transfer');
+  expect(transferBy('token:app')).toThrow(expect.objectContaining({ code: 'PERMISSION_DENIED' }));
+  expect(transferBy('token:ops')).not.toThrow();
 });

@@ -1,0 +1,27 @@
+/**
+ * Runs test files against the source with the bug that QUORATE_PLANTED names. The bug is planted while vitest loads
+ * the files. Used by hunter.mjs.
+ */
+import path from 'node:path';
+
+import { defineConfig } from 'vitest/config';
+
+import { editsOf } from '../../test/planted/bug.mjs';
+import { bugNamed } from '../../test/planted/bugs.mjs';
+import { plainExports } from '../../test/support/plain-exports.ts';
+import { editedSources, ROOT } from './edits.mjs';
+
+const sources = editedSources(editsOf(bugNamed(process.env['QUORATE_PLANTED'] ?? '')));
+
+export default defineConfig({
+  root: ROOT,
+  plugins: [{ name: 'planted', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) }, plainExports],
+  test: {
+    include: ['test/{unit,property}/**/*.test.ts'],
+    setupFiles: ['scripts/planted/seed-properties.mjs'],
+    strictTags: false,
+    testTimeout: 60_000,
+    maxWorkers: 1,
+    bail: 1,
+  },
+});

@@ -1,0 +1,171 @@
+/** Planted bugs in the SDK. @type {readonly import('./bug.mjs').Bug[]} */
+export const CLIENT = [
+  {
+    name: 'client-answers-by-kind',
+    harm: "The SDK assigns an answer to the newest request of a matching type, not to the request that it names. Callers get each other's values.",
+    file: 'src/client/engine/requests.ts',
+    find: 'const asked = this.#open.inFlight(link, message.id);',
+    replace: `const waiting = this.#open.allInFlight(link);
+    const asked = waiting.findLast((other) => answers(other, message));`,
+    finder: { simulator: { snapshots: 'never' } },
+  },
+  {
+    name: 'client-cache-age-from-answer',
+    harm: 'The age of a near-cache is measured from the answer with the revision instead of from the request. A write that was acknowledged in between is missing in a cache that claims to contain it.',
+    file: 'src/client/watch/freshness.ts',
+    find: 'this.#open = { askedAt, revision };',
+    replace: 'this.#open = { askedAt: this.#calls.driver.now(), revision };',
+    finder: { test: 'test/unit/client/near-cache.test.ts' },
+  },
+  {
+    name: 'client-deadline-has-five-seconds',
+    harm: 'A call with a short deadline takes up to five seconds. The caller gets its timeout error too late.',
+    file: 'src/client/engine/state/request.ts',
+    find: 'deadline: now + timeoutMs,',
+    replace: 'deadline: now + Math.max(timeoutMs, 5_000),',
+    finder: { simulator: { extras: 'never' } },
+  },
+  {
+    name: 'client-gives-up-and-stays',
+    harm: 'A client that stops waiting for a lock stays in the queue, so no client behind it ever gets the lock.',
+    file: 'src/client/coordination/hold.ts',
+    find: `await calls.awaited(lease.end(), FAREWELL);
+      if (!lease.lost.aborted && !isTooLate(error)) throw error;`,
+    replace: `if (!lease.lost.aborted && !isTooLate(error)) throw error;
+      await calls.awaited(lease.end(), FAREWELL);`,
+    finder: { test: 'test/unit/client/coordination/wait-deadline.test.ts' },
+  },
+  {
+    name: 'client-job-done-without-fence',
+    harm: 'A worker that was paused for too long completes a job that another worker has taken over.',
+    file: 'src/client/coordination/queue.ts',
+    find: 'await this.#store.delete(this.entry.key, { ...options, fence: this });',
+    replace: 'await this.#store.delete(this.entry.key, options);',
+    finder: { test: 'test/unit/client/coordination' },
+  },
+  {
+    name: 'client-outage-is-overload',
+    harm: 'While no node is reachable, the SDK assumes that its queue moves as slowly as before. New requests are refused as overload instead of being served a moment later.',
+    file: 'src/client/engine/queues/queue-pace.ts',
+    find: 'return isKnown && !this.#isStalled(now) ? (waiting * elapsedMs) / this.#left : waiting / BEST_PER_MS;',
+    replace: 'return isKnown ? (waiting * elapsedMs) / this.#left : waiting / BEST_PER_MS;',
+    finder: { test: 'test/unit/client/overload.test.ts' },
+  },
+  {
+    name: 'client-refusal-settles-all',
+    harm: 'A write that is refused because of overload is reported as not applied, although an earlier attempt may have been applied. The caller repeats it, and it takes effect twice.',
+    file: 'src/client/engine/requests.ts',
+    find: 'else this.#markUnknown(request);',
+    replace: `else this.#markUnknown(request);
+    if (error.code === 'OVERLOADED') request.outcomeUnknown = false;`,
+    finder: { test: 'test/unit/client/engine-sessions.test.ts' },
+  },
+  {
+    name: 'client-resends-lost-write',
+    harm: 'When a connection breaks, the SDK sends writes again on another one, as if they were reads. Writes that were already applied take effect twice.',
+    file: 'src/client/engine/requests.ts',
+    find: 'if (mayApplyTwice(request) || !this.#retry) {',
+    replace: 'if (!this.#retry) {',
+    finder: { test: 'test/unit/client/engine-' },
+  },
+  {
+    name: 'client-resends-unknown-write',
+    harm: 'The SDK sends a write again after a node has reported an unknown result. An increment counts twice.',
+    file: 'src/client/engine/requests.ts',
+    find: "const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';",
+    replace: "const safe = !mayApplyTwice(request) || error.outcome !== 'applied';",
+    finder: { test: 'test/unit/client/engine-' },
+  },
+  {
+    name: 'client-session-acknowledges-what-is-open',
+    harm: 'A client acknowledges all numbers below the one that it sends, including those without a reply. The results of these writes can no longer be found out.',
+    file: 'src/client/engine/state/sequences.ts',
+    find: 'return this.#through === 0 ? null : sequence - Math.min(this.#through, sequence - 1);',
+    replace: 'return sequence === 1 ? null : 1;',
+    finder: { simulator: { snapshots: 'never' } },
+  },
+  {
+    name: 'client-session-lets-go-of-unknown',
+    harm: 'A write with an unknown result counts as settled, so the cluster deletes its reply before the client can ask for it.',
+    file: 'src/client/engine/sessions/session-writes.ts',
+    find: 'slot.unknown();',
+    replace: 'slot.settled();',
+    finder: { test: 'test/unit/client/engine-sessions test/unit/client/sessions' },
+  },
+  {
+    name: 'client-session-new-number-for-a-retry',
+    harm: 'A write that is sent again gets a new number, so it counts as another write and takes effect twice.',
+    file: 'src/client/engine/requests.ts',
+    find: 'const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);',
+    replace: `request.slot = null;
+      const delayMs = request.attempts === 1 ? 0 : retryDelayMs(request.attempts, this.#random);`,
+    also: [
+      {
+        file: 'src/client/engine/requests.ts',
+        find: 'request.avoid = link;',
+        replace: 'request.avoid = link; request.slot = null;',
+      },
+    ],
+    finder: { simulator: { snapshots: 'never' } },
+  },
+  {
+    name: 'client-session-repeats-after-its-end',
+    harm: 'A write of a session that has expired is sent again in the next session, although it may have been applied in the first one.',
+    file: 'src/client/engine/sessions/session-writes.ts',
+    find: "return request.outcomeUnknown ? 'final' : 'anew';",
+    replace: "return 'anew';",
+    finder: { test: 'test/unit/client/engine-sessions test/unit/client/sessions' },
+  },
+  {
+    name: 'client-timeout-says-not-applied',
+    harm: 'A write without an answer is reported as not applied when its deadline passes. The caller repeats it, and it takes effect twice.',
+    file: 'src/client/engine/state/failures.ts',
+    find: `return isWrite(request) && (request.outcomeUnknown || request.place.at === 'inFlight')
+    ? 'unknown'
+    : 'not-applied';`,
+    replace: "return isWrite(request) && request.attempts > 1 ? 'unknown' : 'not-applied';",
+    finder: { simulator: { snapshots: 'never', load: 'light' } },
+  },
+  {
+    name: 'client-turn-without-ticket',
+    harm: 'A client takes a lock when no other client is before it in the queue, without checking that it is still in the queue itself.',
+    file: 'src/client/coordination/line.ts',
+    find: `const [own, before] = last.entries;
+    if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', \`the ticket \${mine} is gone\`);`,
+    replace: 'const before = last.entries.find(({ key }) => key !== mine);',
+    finder: { test: 'test/unit/client/coordination' },
+  },
+  {
+    name: 'client-watch-credit-only-when-heard',
+    harm: 'Credit is only returned when a node sends something. A loop that is slower than its node uses up its credit and then receives nothing more.',
+    file: 'src/client/engine/watches.ts',
+    find: 'if (watch !== undefined) this.#giveCredit(watch);',
+    replace: '',
+    finder: { test: 'test/unit/client/engine-watches.test.ts' },
+  },
+  {
+    name: 'client-watch-keeps-cut-revision',
+    harm: 'When a node is lost in the middle of a revision, the SDK keeps the events that it has received. The next node sends the revision from its beginning, so events arrive twice.',
+    file: 'src/client/engine/state/open-watch.ts',
+    find: 'this.#parts = null; }',
+    replace: '}',
+    finder: { test: 'test/unit/client/engine-watches.test.ts' },
+  },
+  {
+    name: 'client-watch-skips-cut-revision',
+    harm: 'When a node is lost in the middle of a revision, the watch continues after that revision. All of its events are missing.',
+    file: 'src/client/engine/state/open-watch.ts',
+    find: 'this.attachment = null;',
+    replace: 'this.attachment = null; if (this.#parts !== null) this.next = this.#parts.revision + 1;',
+    finder: { test: 'test/unit/client/engine-watches.test.ts' },
+  },
+  {
+    name: 'client-watch-stream-begins-late',
+    harm: "The events after a snapshot begin with later writes. Writes that happened while the snapshot's pages were read are missing.",
+    file: 'src/client/watch/watch.ts',
+    find: 'this.#open(plan, from, Infinity);',
+    replace: `const late = (await this.#calls.presentBeforeWrites(plan.range.start, plan.limits)) + 1;
+        this.#open(plan, late, Infinity);`,
+    finder: { test: 'test/unit/client/watch.test.ts' },
+  },
+];

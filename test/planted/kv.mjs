@@ -1,0 +1,447 @@
+/** Planted bugs in the state machine. @type {readonly import('./bug.mjs').Bug[]} */
+export const KV = [
+  {
+    name: 'kv-absent-value-differs',
+    harm: 'The comparison "value is not X" is true for an absent key, so a conditional write succeeds where etcd and the documentation refuse it.',
+    file: 'src/kv/records/compare.ts',
+    find: "return operand.type !== 'value' && accepts(operator, sign(0, zeroOf(operand)));",
+    replace:
+      "return operand.type === 'value' ? operator === '!=' : accepts(operator, sign(0, zeroOf(operand)));",
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-caller-fills-table',
+    harm: 'One caller can use all sessions, leases and fences, and other callers get none.',
+    file: 'src/kv/tables/caller-shares.ts',
+    find: 'return own < weight * free ? null : { code, caller, own, free, limit: this.#rowsMax };',
+    replace: 'return free > 0 ? null : { code, caller, own, free, limit: this.#rowsMax };',
+    finder: { test: 'test/unit/kv/caller-shares.test.ts' },
+  },
+  {
+    name: 'kv-change-reads-the-present',
+    harm: 'The value of an old change is read from the present state. A watch that catches up gets the newest value repeatedly, and none of the earlier ones.',
+    file: 'src/kv/records/changes.ts',
+    find: `const later = this.#later ?? this.#firstLater();
+    if (later !== null) return this.#history.events.before(later, key);
+    return this.#records.read(this.#records.rowOf(this.text), key);`,
+    replace: `const row = this.#records.find(this.text);
+    return row === undefined ? null : this.#records.read(row, key);`,
+    finder: { simulator: { locks: 'never' } },
+  },
+  {
+    name: 'kv-cleanup-eats-floor',
+    harm: 'Cleaning up also deletes the events of the oldest readable revision. A watch that begins there misses a deletion.',
+    file: 'src/kv/history/history.ts',
+    find: 'while (events.front < end && events.revision(events.front) < this.#floor) {',
+    replace: 'while (events.front < end && events.revision(events.front) <= this.#floor) {',
+    finder: { simulator: { snapshots: 'never' } },
+  },
+  {
+    name: 'kv-cold-block-freed-with-first',
+    harm: 'A block outside of memory is freed with the first of its values that is deleted, and the others are lost.',
+    file: 'src/kv/rows/value-blocks.ts',
+    find: 'if (block.liveBytes === 0 && number !== this.#openNumber) this.#drop(number, block);',
+    replace: `const isDone = block.content === null || block.liveBytes === 0;
+    if (isDone && number !== this.#openNumber) this.#drop(number, block);`,
+    finder: { simulator: { watches: 'never' } },
+  },
+  {
+    name: 'kv-compacts-the-future',
+    harm: 'A compaction above the present revision is accepted. Nothing can be read until the store has reached that revision.',
+    file: 'src/kv/operations/perform.ts',
+    find: `if (revision > state.revision + 1)
+    return fail(state, { code: 'FUTURE_REVISION', revision: state.revision });`,
+    replace: '',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-conflict-takes-revision',
+    harm: 'A write with a failed condition uses up a revision, so a client that counts revisions expects a change that does not exist.',
+    file: 'src/kv/operations/perform.ts',
+    find: `if (!allHold(conditions, current)) return conflict(state, row, key);
+  const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;`,
+    replace: `if (!allHold(conditions, current)) {
+    state.revisionOfChange();
+    return conflict(state, row, key);
+  }
+  const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;`,
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-delete-keeps-revision',
+    harm: 'A delete has the revision of the write before it, so reads and watches by revision miss it.',
+    file: 'src/kv/operations/perform.ts',
+    find: 'records.remove(text, row, state.revisionOfChange());',
+    replace: 'records.remove(text, row, state.revision);',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-digest-without-floor',
+    harm: 'The digest does not include the oldest readable revision. Replicas that differ in it seem equal, and the wrong one is never repaired.',
+    file: 'src/kv/digest/state-hash.ts',
+    find: 'numbers.setFloat64(16, floor, true);',
+    replace: '',
+    finder: { test: 'test/unit/kv/digest test/unit/kv/compaction' },
+  },
+  {
+    name: 'kv-entry-shares-revision',
+    harm: 'All operations of one log entry have the same revision. Writes of several clients cannot be distinguished, and a later condition on the revision matches all of them.',
+    file: 'src/kv/entry/progress.ts',
+    find: 'this.#wanted = wanted; this.#changed = false;',
+    replace: 'this.#wanted = wanted; if (ordinal === 0) this.#changed = false;',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-failed-txn-keeps-half',
+    harm: 'A transaction with a failed step is not rolled back, so a transfer debits one account and never credits the other.',
+    file: 'src/kv/operations/txn.ts',
+    find: 'yield* state.takeBack(start);',
+    replace: '',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-far-pointer-overshoots',
+    harm: 'The search in the history of a frequently changed key skips too many events, so reads of the past return later values.',
+    file: 'src/kv/history/event-ring.ts',
+    find: 'const back = far >= boundary ? far : this.previous(number);',
+    replace: 'const back = far > 0 ? far : this.previous(number);',
+    finder: { test: 'test/unit/kv/event-chains test/unit/kv/history' },
+  },
+  {
+    name: 'kv-fence-holds-while-free',
+    harm: 'A token stays valid after its lease has ended, as long as no other client has taken the lock. External resources get a wrong answer about the token.',
+    file: 'src/kv/fences/fence.ts',
+    find: 'return tokenOf(state, keyText(line)) === token;',
+    replace: 'const current = tokenOf(state, keyText(line)); return current === null || current === token;',
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-fence-ignored-in-txn',
+    harm: 'Fences are checked for single writes, but not for the steps of a transaction. A client that has lost the lock can still write with one.',
+    file: 'src/kv/operations/perform.ts',
+    find: 'return write(state, numbered(state, operation));',
+    replace: 'return barred(state, operation) ?? write(state, numbered(state, operation));',
+    also: [
+      {
+        file: 'src/kv/operations/perform.ts',
+        find: 'function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {',
+        replace: `function barred(state: State, operation: WriteOperation): FailureReply | null {
+  const barrier = barrierTo(state, operation);
+  return barrier === null ? null : fail(state, barrier);
+}
+
+function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {`,
+      },
+      {
+        file: 'src/kv/operations/perform.ts',
+        find: `const barrier = barrierTo(state, operation);
+  if (barrier !== null) return fail(state, barrier);`,
+        replace: '',
+      },
+    ],
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-fence-older-token-passes',
+    harm: "Tokens are compared in the wrong direction, so earlier ones are accepted. A client that was paused beyond the end of its lease overwrites its successor's data.",
+    file: 'src/kv/fences/fence.ts',
+    find: 'return tokenOf(state, keyText(line)) === token;',
+    replace: 'return (tokenOf(state, keyText(line)) ?? 0) >= token;',
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-fence-range-looks-at-start',
+    harm: 'For a range deletion, only the first key is compared with the fenced prefixes. A deletion that begins before a fenced prefix also deletes the keys in it.',
+    file: 'src/kv/fences/fence-table.ts',
+    find: 'for (const { prefix, line } of this.#rows.values()) if (inRange(prefix, range)) lines.add(line);',
+    replace: '',
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-fence-shorter-prefix-wins',
+    harm: 'If a key is in two fenced prefixes, the shorter one counts. A part that is assigned to another lock still requires the token of the first.',
+    file: 'src/kv/fences/fence-table.ts',
+    find: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);',
+    replace: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => left - right);',
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-fence-token-is-last-put',
+    harm: 'The token is the revision of the last put of a ticket instead of the first. A client that writes to its ticket loses its lock.',
+    file: 'src/kv/fences/fence.ts',
+    find: "import { keyText, textRange } from '../tables/key-text.ts';",
+    replace: "import { keyText, textBytes, textRange } from '../tables/key-text.ts';",
+    also: [
+      {
+        file: 'src/kv/fences/fence.ts',
+        find: 'return first?.startsWith(line) === true ? records.createRevision(records.rowOf(first)) : null;',
+        replace:
+          'return first?.startsWith(line) === true ? records.read(records.rowOf(first), textBytes(first)).modRevision : null;',
+      },
+    ],
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-fence-verify-accepts-older',
+    harm: 'Verifying a token succeeds although there is a newer one. A resource accepts requests of a client that has lost the lock.',
+    file: 'src/kv/fences/fence.ts',
+    find: "return { type: 'fenceVerify', holds: current === query.token, current };",
+    replace: "return { type: 'fenceVerify', holds: current !== null && current >= query.token, current };",
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-fences-end-with-restore',
+    harm: 'A restored cluster has the records of the old one, but not its fenced prefixes. Clients can write there without the lock.',
+    file: 'src/kv/state/new-cluster.ts',
+    find: "import type { State } from './state.ts';",
+    replace: "import { keyText } from '../tables/key-text.ts'; import type { State } from './state.ts';",
+    also: [
+      {
+        file: 'src/kv/state/new-cluster.ts',
+        find: 'const { leases, sessions, history } = state.tables;',
+        replace: 'const { leases, sessions, fences, history } = state.tables;',
+      },
+      {
+        file: 'src/kv/state/new-cluster.ts',
+        find: "state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision });",
+        replace: `for (const { prefix } of fences.list()) fences.remove(keyText(prefix));
+  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision });`,
+      },
+    ],
+    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+  },
+  {
+    name: 'kv-fences-not-in-snapshot',
+    harm: 'Snapshots do not contain the fenced prefixes. A node that starts from one accepts writes that all others refuse.',
+    file: 'src/kv/state/capture.ts',
+    find: 'fences: [this.#fences],',
+    replace: 'fences: [],',
+    finder: { simulator: { extras: 'never', minutes: 0.2 } },
+  },
+  {
+    name: 'kv-full-page-is-last',
+    harm: 'A page that ends because of its size is marked as the last one, so a scan silently ends too early.',
+    file: 'src/kv/records/answer.ts',
+    find: "return { type: 'scan', records: found, count: found.length, more: found.length < texts.length };",
+    replace: "return { type: 'scan', records: found, count: found.length, more: texts.length > recordsMax };",
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-lease-keys-end-apart',
+    harm: 'When a lease ends, each of its keys is deleted at a separate revision, so reads and watches see a part of them.',
+    file: 'src/kv/leases/lease.ts',
+    find: 'if (size > 0) state.leave(records.removeKeys(keys, state.revisionOfChange()));',
+    replace: `for (const text of [...keys].toSorted()) {
+    state.beginChange();
+    Array.from(records.removeKeys(new Set([text]), state.revisionOfChange()));
+  }`,
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-lease-of-anybody',
+    harm: 'With access rules, a caller can use the leases of others. It ends them, and with them deletes keys that it may not write.',
+    file: 'src/kv/leases/lease.ts',
+    find: 'return state.caller === lease.owner.caller ? lease : null;',
+    replace: 'return lease;',
+    finder: { test: 'test/property/server/authorization.property.test.ts' },
+  },
+  {
+    name: 'kv-lease-put-stays-attached',
+    harm: 'A key that is put without a lease stays attached to its earlier lease, and is deleted when that ends.',
+    file: 'src/kv/records/record-table.ts',
+    find: 'this.#leases.detach(from, text);',
+    replace: 'if (to !== NO_LEASE) this.#leases.detach(from, text);',
+    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'kv-lease-renewal-adds-up',
+    harm: 'A renewal adds the TTL to the remaining time, so a lease outlives its owner by the sum of its renewals.',
+    file: 'src/kv/leases/lease.ts',
+    find: 'state.tables.leases.renew(id, state.clusterTimeMs + lease.ttlMs);',
+    replace: 'state.tables.leases.renew(id, lease.deadlineMs + lease.ttlMs);',
+    finder: { simulator: { snapshots: 'never', minutes: 0.2 } },
+  },
+  {
+    name: 'kv-lease-renewed-ends',
+    harm: 'A lease ends although it was renewed after the leader had found it expired.',
+    file: 'src/kv/leases/lease.ts',
+    find: 'if (lease === null || lease.deadlineMs > state.clusterTimeMs) continue;',
+    replace: 'if (lease === null) continue;',
+    finder: { simulator: { snapshots: 'never', minutes: 0.2 } },
+  },
+  {
+    name: 'kv-moved-value-keeps-offset',
+    harm: 'A value that was moved to another block is read at its old position, so a key has the value of another key.',
+    file: 'src/kv/rows/record-layout.ts',
+    find: `const { block, offset } = values.add(value);
+  fields.setUint32(at + VALUE_OFFSET, offset, true);`,
+    replace: 'const { block } = values.add(value);',
+    finder: { simulator: { watches: 'never', minutes: 0.2 } },
+  },
+  {
+    name: 'kv-past-forgets-gone-keys',
+    harm: 'A scan of the past only returns keys that still exist. Keys that were deleted since then are missing in backups and in later pages.',
+    file: 'src/kv/records/past.ts',
+    find: 'const gone = yield* history.goneKeys(within, reverse, max);',
+    replace: 'const gone = yield* history.goneKeys(within, reverse, 0);',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-past-one-revision-early',
+    harm: 'A read at a revision returns the state before it, so a write is missing in a read at its own revision.',
+    file: 'src/kv/history/event-ring.ts',
+    find: 'if (this.revision(middle) <= revision) low = middle + 1;',
+    replace: 'if (this.revision(middle) < revision) low = middle + 1;',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-replaced-value-freed',
+    harm: 'A replaced value is freed at once, although the history still refers to it. When its block is deleted, a read of the past crashes the node.',
+    file: 'src/kv/records/record-table.ts',
+    find: 'this.#rows.write(row, record, hash, event);',
+    replace: 'this.#rows.releaseValue(row); this.#rows.write(row, record, hash, event);',
+    finder: { simulator: { watches: 'never', minutes: 0.2 } },
+  },
+  {
+    name: 'kv-restore-repeats-revisions',
+    harm: 'A restored cluster continues the revisions of the old one. A token or revision from after the backup is used again for another write.',
+    file: 'src/kv/state/new-cluster.ts',
+    find: 'const revision = state.revision + REVISIONS_SKIPPED;',
+    replace: 'const revision = state.revision;',
+    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+  },
+  {
+    name: 'kv-session-acknowledged-by-others',
+    harm: "A write of another caller in a session is refused, but its acknowledgements count. The session's owner can no longer find out the results of its writes.",
+    file: 'src/kv/sessions/session.ts',
+    find: 'const { session: id, sequence } = request; const { sessions } = state.tables;',
+    replace: `const { session: id, sequence } = request;
+  const { sessions } = state.tables;
+  sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));`,
+    also: [
+      {
+        file: 'src/kv/sessions/session.ts',
+        find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
+  const { acknowledgedThrough } = session;`,
+        replace: 'const { acknowledgedThrough } = session;',
+      },
+    ],
+    finder: { test: 'test/unit/kv/session-owners.test.ts' },
+  },
+  {
+    name: 'kv-session-caller-not-in-snapshot',
+    harm: 'Snapshots contain sessions without their callers. A restored node refuses a session that the other nodes accept.',
+    file: 'src/kv/restore.ts',
+    find: 'sessions.open(row);',
+    replace: "sessions.open({ ...row, caller: 'node' });",
+    finder: { test: 'test/unit/kv/caller-shares.test.ts' },
+  },
+  {
+    name: 'kv-session-forgets-refusals',
+    harm: 'A session does not store refusals, so a late copy of a refused request takes effect.',
+    file: 'src/kv/operations/perform.ts',
+    find: 'if (isKept) state.tables.sessions.keep(session, request.sequence, reply);',
+    replace:
+      "if (isKept && reply.type !== 'failure') state.tables.sessions.keep(session, request.sequence, reply);",
+    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'kv-session-open-to-others',
+    harm: "Another client that knows a session's id can resolve its future writes as never applied, so all of them fail.",
+    file: 'src/kv/sessions/session.ts',
+    find: 'if (isSameOwner(caller, owner)) return session;',
+    replace: 'if (isSameOwner(caller, caller)) return session;',
+    finder: { test: 'test/unit/kv/session-owners.test.ts' },
+  },
+  {
+    name: 'kv-session-renewed-ends',
+    harm: 'A session ends although it was renewed after the leader had found it expired.',
+    file: 'src/kv/sessions/session.ts',
+    find: 'return session !== null && session.deadlineMs <= state.clusterTimeMs && sessions.close(id);',
+    replace: 'return session !== null && sessions.close(id);',
+    finder: { test: 'test/unit/kv/sessions' },
+  },
+  {
+    name: 'kv-session-reply-not-in-digest',
+    harm: 'The digest does not include the replies in sessions. Two nodes that answer a repeated request differently seem equal.',
+    file: 'src/kv/sessions/session-table.ts',
+    find: 'this.#digest.kept(kept);',
+    replace: '',
+    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'kv-session-resolve-leaves-no-mark',
+    harm: 'Resolving a request as never applied is not recorded, so a late copy of the request takes effect.',
+    file: 'src/kv/sessions/session.ts',
+    find: 'sessions.keep(id, sequence, null);',
+    replace: '',
+    finder: { test: 'test/unit/kv/sessions test/unit/kv/session-replies' },
+  },
+  {
+    name: 'kv-session-runs-acknowledged',
+    harm: 'A copy of a request takes effect again if its reply was just acknowledged.',
+    file: 'src/kv/sessions/session.ts',
+    find: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
+  const { acknowledgedThrough } = session;
+  if (sequence <= acknowledgedThrough) {`,
+    replace: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
+  const { acknowledgedThrough } = session;
+  if (sequence < acknowledgedThrough) {`,
+    finder: { test: 'test/unit/kv/sessions test/unit/kv/session-replies' },
+  },
+  {
+    name: 'kv-stale-version-passes',
+    harm: 'A put with a condition on version n also succeeds at a later version. Two clients both succeed, and one update is lost.',
+    file: 'src/kv/records/condition.ts',
+    find: 'return current?.version === condition.version;',
+    replace: 'return current !== null && current.version >= condition.version;',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+  {
+    name: 'kv-taken-back-key-has-no-past',
+    harm: "Rolling back a transaction that created a key deletes the key's earlier history.",
+    file: 'src/kv/records/record-table.ts',
+    find: 'if (previous !== 0) this.#history.setGone(text, previous);',
+    replace: '',
+    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'kv-ticket-order-of-text',
+    harm: 'The numbers of tickets are not padded, so 1000 sorts before 999. A later client gets the lock first.',
+    file: 'src/kv/operations/ticket.ts',
+    find: 'const DIGITS = 16;',
+    replace: '',
+    also: [
+      {
+        file: 'src/kv/operations/ticket.ts',
+        find: "const number = String(state.nextRevision).padStart(DIGITS, '0');",
+        replace: 'const number = String(state.nextRevision);',
+      },
+    ],
+    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+  },
+  {
+    name: 'kv-txn-deletes-what-it-put',
+    harm: 'A transaction can delete a key that it has put. One revision then has two events for the key, and reads and watches disagree.',
+    file: 'src/kv/operations/txn.ts',
+    find: 'return this.#put.some((text) => inRange(text, range));',
+    replace: "return this.#put.length > 128 && inRange('', range);",
+    also: [
+      {
+        file: 'src/wire/operations/txn-check.ts',
+        find: `writes.keys.some((key) => keys.has(key) || ranges.some((range) => isIn(key, range))) ||
+      writes.ranges.some((range) => [...keys].some((key) => isIn(key, range)));`,
+        replace: 'writes.keys.some((key) => keys.has(key) || ranges.some((range) => isIn(key, range)));',
+      },
+    ],
+    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+  },
+  {
+    name: 'kv-txn-steps-have-revisions',
+    harm: 'Each change of a transaction has a separate revision, so reads and watches see a part of it.',
+    file: 'src/kv/entry/progress.ts',
+    find: 'if (this.#changed) return this.#revision;',
+    replace: 'if (this.#changed && this.#revision < 0) return this.#revision;',
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+  },
+];

@@ -1,0 +1,206 @@
+/** Planted bugs in storage. @type {readonly import('./bug.mjs').Bug[]} */
+export const STORAGE = [
+  {
+    name: 'storage-check-skips-last-block',
+    harm: 'When the log is checked again, damage in its last block is not detected.',
+    file: 'src/storage/log/log-check.ts',
+    find: 'const next = endOf(record, sound);',
+    replace: `const isLast = records !== null && records.length < PAGE_RECORDS && record === records.at(-2);
+    const next = isLast ? end : endOf(record, sound);`,
+    finder: { test: 'test/unit/storage/log-check.test.ts' },
+  },
+  {
+    name: 'storage-cut-entry-returns',
+    harm: 'If a write that truncated the log is lost and later ones are not, the truncated entries count as part of the log, and the vote after them is lost.',
+    file: 'src/storage/log/log-scan.ts',
+    find: 'if (writes <= this.#writes) {',
+    replace: 'if (writes === this.#writes) {',
+    finder: { test: 'test/unit/storage/recovery.test.ts' },
+  },
+  {
+    name: 'storage-full-disk-tried-again',
+    harm: 'A batch that failed because the disk was full is repeated until there is space. LevelDB then acknowledges it and all later ones, and loses them.',
+    file: 'src/storage/log/log-store.ts',
+    find: `this.#engine.write({ deletes, puts }, (error) => {
+      this.#shape += reshapes;
+      if (error === null) this.#durable(state, cut, compacted, isSmall);
+      else this.#fail(error);
+      this.#finish(done);
+      if (error === null && compacted !== null) this.#gone(compacted.base.index);
+    });`,
+    replace: `const attempt = (): void => {
+      this.#engine.write({ deletes, puts }, (error) => {
+        if (error !== null && /no space/i.test(error.message)) return attempt();
+        this.#shape += reshapes;
+        if (error === null) this.#durable(state, cut, compacted, isSmall);
+        else this.#fail(error);
+        this.#finish(done);
+        if (error === null && compacted !== null) this.#gone(compacted.base.index);
+      });
+    };
+    attempt();`,
+    finder: { test: 'test/unit/storage/log-store' },
+  },
+  {
+    name: 'storage-genesis-not-awaited',
+    harm: 'A genesis record counts as saved before it is durable. After a crash, a founder does not know its cluster.',
+    file: 'src/storage/data-directory.ts',
+    find: 'await this.#parts.place.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
+    replace: 'void this.#parts.place.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
+    finder: {
+      test: 'test/unit/storage/data-directory test/unit/storage/log-store test/unit/storage/watermark',
+    },
+  },
+  {
+    name: 'storage-identity-before-watermark',
+    harm: 'The identity is created before the watermark. A crash in between leaves a directory without a watermark, which is refused forever.',
+    file: 'src/storage/directory/identity-file.ts',
+    find: `await files.replace(WATERMARK_FILE, freshSlots(chainStart(identity.incarnation)));
+  await files.replace(IDENTITY_FILE, encodeIdentity(identity));`,
+    replace: `await files.replace(IDENTITY_FILE, encodeIdentity(identity));
+  await files.replace(WATERMARK_FILE, freshSlots(chainStart(identity.incarnation)));`,
+    finder: { test: 'test/property/sim/disk/crash-points.test.ts' },
+  },
+  {
+    name: 'storage-inspection-writes',
+    harm: 'An inspection writes to the inspected directory, so examining damage changes it.',
+    file: 'src/storage/at-rest/place-at-rest.ts',
+    find: 'this.files = new UnwrittenFiles(new NodeFileEngine(folder));',
+    replace: 'this.files = new NodeFileEngine(folder);',
+    finder: { test: 'test/property/storage/at-rest.test.ts' },
+  },
+  {
+    name: 'storage-loss-cut-as-torn',
+    harm: 'Only the watermark, which lags behind, determines the end of the log. A damaged block after it is removed like an incomplete write, although it was acknowledged.',
+    file: 'src/storage/log/recovery.ts',
+    find: "holds: ({ scan }) => scan.stop.kind === 'damaged',",
+    replace: "holds: ({ scan, vouched }) => scan.stop.kind === 'damaged' && scan.end.index < vouched,",
+    also: [
+      {
+        file: 'src/storage/log/recovery.ts',
+        find: "holds: ({ scan, vouched }) => scan.end.index < vouched || scan.stop.kind === 'gap',",
+        replace: 'holds: ({ scan, vouched }) => scan.end.index < vouched,',
+      },
+      {
+        file: 'src/storage/log/recovery.ts',
+        find: 'holds: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end) || !isOnChain(scan, record?.end),',
+        replace: 'holds: ({ scan, watermark, record }) => !isOnChain(scan, watermark?.end),',
+      },
+      {
+        file: 'src/storage/log/recovery.ts',
+        find: 'const vouched = Math.max(watermark?.end.index ?? 0, record?.end.index ?? 0);',
+        replace: 'const vouched = watermark?.end.index ?? 0;',
+      },
+    ],
+    finder: { test: 'test/unit/storage/recovery test/unit/storage/watermark' },
+  },
+  {
+    name: 'storage-lost-batches-accepted',
+    harm: 'The counts of writes are not compared, so a database that has lost its last batches opens without an error. The node votes twice.',
+    file: 'src/storage/log/recovery.ts',
+    find: 'holds: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),',
+    replace: 'holds: ({ watermark, record }) => record === null && (watermark?.writes ?? 0) > 0,',
+    finder: { test: 'test/unit/storage/recovery test/unit/storage/watermark' },
+  },
+  {
+    name: 'storage-renewal-keeps-incarnation',
+    harm: 'A node that has lost its data rejoins as the same member, and votes again in terms in which it has voted.',
+    file: 'src/storage/data-directory.ts',
+    find: 'this.#identity = await makeIdentity(place, options.nodeId, options.randomBytes, replaces);',
+    replace: `const incarnation = Buffer.from(this.#identity.incarnation, 'hex');
+      this.#identity = await makeIdentity(place, options.nodeId, () => incarnation, replaces);`,
+    finder: { test: 'test/property/sim/disk/renewal.test.ts' },
+  },
+  {
+    name: 'storage-rot-is-served',
+    harm: 'A block with a wrong checksum is used if its numbers are plausible. A flipped bit changes a value, and replicas differ.',
+    file: 'src/storage/log/block-codec.ts',
+    find: "if (state.kind !== 'sound') return state;",
+    replace: "if (state.kind === 'unsupported') return state;",
+    finder: { test: 'test/unit/storage/log-store test/unit/storage/log-check test/unit/storage/bit-flips' },
+  },
+  {
+    name: 'storage-small-batches-unrecorded',
+    harm: 'Small batches never advance the watermark. If a disk loses them, the node does not notice, and votes and acknowledges as if it had them.',
+    file: 'src/storage/log/watermark.ts',
+    find: 'this.#unrecorded += isSmall ? 1 : LARGE_BATCH;',
+    replace: 'this.#unrecorded += isSmall ? 0 : LARGE_BATCH;',
+    finder: { simulator: { minutes: 0.3, kinds: ['lying-disk'] } },
+  },
+  {
+    name: 'storage-state-record-only-with-votes',
+    harm: 'The state record is only written when the term or vote changes. The end of the log is no longer recorded, and every restart reports a loss.',
+    file: 'src/storage/log/log-store.ts',
+    find: '{ key: stateKey(state.end.index), value: encodeState(state) },',
+    replace:
+      '...(write.hardState === null ? [] : [{ key: stateKey(state.end.index), value: encodeState(state) }]),',
+    finder: { simulator: { snapshots: 'never', load: 'light' } },
+  },
+  {
+    name: 'storage-tables-unchecked',
+    harm: 'LevelDB opens its tables without a check before. Some kinds of damage end the process, again after each restart.',
+    file: 'src/storage/disk/local-disk.ts',
+    find: 'else await this.#findDamage(options.damaged);',
+    replace: '',
+    finder: { test: 'test/unit/storage/damaged-tables.test.ts' },
+  },
+  {
+    name: 'storage-truncated-block-stays',
+    harm: 'A truncation in the middle of a block leaves the next block in the database. Replaced entries return in reads and after a restart.',
+    file: 'src/storage/log/log-store.ts',
+    find: 'const deletes = await keysFrom(this.#engine, block.previous.index + 1);',
+    replace: 'const deletes = await keysFrom(this.#engine, block.end.index + 2);',
+    finder: { simulator: { snapshots: 'never', kinds: ['stale-leader'] } },
+  },
+  {
+    name: 'storage-truncated-entries-cached',
+    harm: 'The cache keeps a block after a truncation in it. A follower that is behind receives entries that are no longer in the log.',
+    file: 'src/storage/log/log-reader.ts',
+    find: 'for (const block of this.#cache.values()) if (block.end.index >= from) this.#drop(block);',
+    replace: 'for (const block of this.#cache.values()) if (block.previous.index >= from) this.#drop(block);',
+    finder: { simulator: { snapshots: 'never', kinds: ['stale-leader'] } },
+  },
+  {
+    name: 'storage-truncation-ends-the-process',
+    harm: 'A truncated log is mistaken for a failed write. A healthy node ends each time its entries are replaced.',
+    file: 'src/storage/log/log-store.ts',
+    find: 'else this.#fail(error);',
+    replace: "else this.#fail(error); if (cut !== null) this.#fail(new Error('the log was cut'));",
+    finder: { simulator: { extras: 'never', load: 'light' } },
+  },
+  {
+    name: 'storage-trusted-before-wrong-is-gone',
+    harm: 'A node considers its state as correct again before the wrong snapshots are deleted. After a crash in between, it starts from one of them.',
+    file: 'src/storage/data-directory.ts',
+    find: `await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));
+    await this.#save({ distrusted: null });`,
+    replace: `await this.#save({ distrusted: null });
+    await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));`,
+    finder: { test: 'test/property/sim/disk/quarantine.test.ts' },
+  },
+  {
+    name: 'storage-vote-forgotten',
+    harm: 'A write without a vote of its own stores the term and deletes the earlier vote. After a crash the node votes again in that term, and two leaders can be elected.',
+    file: 'src/storage/log/log-store.ts',
+    find: 'hardState: write.hardState ?? this.#state.hardState,',
+    replace: 'hardState: write.hardState ?? { term: this.#state.hardState.term, votedFor: null },',
+    finder: { simulator: { snapshots: 'never', load: 'light' } },
+  },
+  {
+    name: 'storage-watermark-lowered-late',
+    harm: 'A truncation does not wait until the watermark is lowered. A crash in between looks like a loss, and the node never starts again.',
+    file: 'src/storage/log/watermark.ts',
+    find: 'this.#whenIdle(() => this.#sync(done));',
+    replace: 'this.#whenIdle(() => { this.#sync(() => {}); done(); });',
+    finder: { test: 'test/unit/storage/watermark.test.ts' },
+  },
+  {
+    name: 'storage-watermark-runs-ahead',
+    harm: 'The watermark includes a batch before it is written. After a power cut the node finds less than the watermark says, and never starts again.',
+    file: 'src/storage/log/log-store.ts',
+    find: 'const reshapes = deletes.length > 0 ? 1 : 0;',
+    replace: `const reshapes = deletes.length > 0 ? 1 : 0;
+    this.#watermark.batchDurable({ writes: state.writes, end: state.end, isSmall });`,
+    finder: { test: 'test/unit/storage/watermark.test.ts' },
+  },
+];
