@@ -359,7 +359,9 @@ describe('a write in a session', () => {
     const nextAttempt = () => {
       bench.forgetSent();
       bench.passAlive(500);
-      return ['a:1', 'b:1', 'c:1'].flatMap((address) => writesTo(bench, address).map((write) => ({ address, write })));
+      return ['a:1', 'b:1', 'c:1'].flatMap((address) =>
+        writesTo(bench, address).map((write) => ({ address, write })),
+      );
     };
     bench.say('a:1', { ...failed, code: 'NO_QUORUM', outcome: 'unknown' });
     const [second] = nextAttempt();

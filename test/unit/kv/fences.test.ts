@@ -145,6 +145,7 @@ describe('the fencing token of a lock', () => {
 
   test('can be verified with a query, which also returns the current token', () => {
     expect(verify(queue(), 2)).toEqual({ type: 'fenceVerify', holds: true, current: 2 });
+    expect(verify(queue(), 1)).toEqual({ type: 'fenceVerify', holds: false, current: 2 });
     expect(verify(queue(), 3)).toEqual({ type: 'fenceVerify', holds: false, current: 2 });
     expect(verify(new Store(), 2)).toEqual({ type: 'fenceVerify', holds: false, current: null });
   });

@@ -30,7 +30,11 @@ const WRITE: Extract<ClientMessage, { type: 'write' }> = {
 };
 
 /** The routes of a node whose loop never answers. `post` receives the messages. */
-function requests(phase: NodeStatus['phase'], post: (event: LoopEvent) => void = () => {}, rules?: AccessRules): HttpRequests {
+function requests(
+  phase: NodeStatus['phase'],
+  post: (event: LoopEvent) => void = () => {},
+  rules?: AccessRules,
+): HttpRequests {
   let connection = 0;
   const status = { phase, waitingFor: 'opening the log' };
   return new HttpRequests(
@@ -108,8 +112,13 @@ test('the loop cancels requests of clients that have disconnected', async () => 
 });
 
 test('a route that needs a right refuses a caller without it', () => {
-  const http = requests('serving', undefined, AccessRules.parse('token:app readwrite *\ntoken:ops all', 'rules'));
-  const transferBy = (caller: string) => () => http.askedBy(caller).require({ right: 'all' }, 'transfer');
+  const http = requests(
+    'serving',
+    undefined,
+    AccessRules.parse('token:app readwrite *\ntoken:ops all', 'rules'),
+  );
+  const transferBy = (caller: `token:${string}`) => () =>
+    http.askedBy(caller).require({ right: 'all' }, 'transfer');
   expect(transferBy('token:app')).toThrow(expect.objectContaining({ code: 'PERMISSION_DENIED' }));
   expect(transferBy('token:ops')).not.toThrow();
 });

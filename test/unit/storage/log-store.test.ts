@@ -86,9 +86,10 @@ describe('the durable log', () => {
     await written(log, append(commands(1, 2, 1)));
     disk.instant = false;
     const failed = written(log, append(commands(3, 4, 1)));
-    disk.complete('batch', new Error('ENOSPC'));
-    expect(await refusal(failed)).toBe('IO_FAILED');
+    // A second attempt would succeed.
     disk.instant = true;
+    disk.complete('batch', new Error('ENOSPC: no space left on device'));
+    expect(await refusal(failed)).toBe('IO_FAILED');
     const before = disk.clone();
     expect(await refusal(written(log, append(commands(3, 4, 1))))).toBe('IO_FAILED');
     await log.close();

@@ -100,6 +100,7 @@ test('a client that gives up leaves nothing behind, and the clients after it mov
     await standing(db, LINE, 3);
     stop.abort();
     await stopped;
+    expect(await traces(db)).not.toContain(ticket);
     expect(await standing(db, LINE, 2)).not.toContain(ticket);
     await held.release();
     await (await last).release();
