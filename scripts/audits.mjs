@@ -30,7 +30,8 @@ const { values } = parseArgs({
 
 const edits = values.bug === undefined ? [] : editsOf(bugNamed(values.bug));
 const sound = await Build.sound();
-const build = await Build.edited(edits, sound.entry).finally(() => sound.dispose());
+const build = await Build.edited(edits, sound.entry);
+await sound.dispose();
 try {
   /** @type {typeof import('../src/sim/index.ts')} */
   const { auditSessions } = await import(build.entry);

@@ -23,8 +23,11 @@ const { values, positionals } = parseArgs({
 });
 const budget = values.budget === undefined ? undefined : numberOf('--budget', values.budget);
 const unknown = positionals.find((start) => !BUGS.some(({ name }) => name.startsWith(start)));
-if (unknown !== undefined) throw new Error(`no planted bug begins with "${unknown}"; test/planted lists them`);
-const bugs = BUGS.filter(({ name }) => positionals.length === 0 || positionals.some((start) => name.startsWith(start)));
+if (unknown !== undefined)
+  throw new Error(`no planted bug begins with "${unknown}"; test/planted lists them`);
+const bugs = BUGS.filter(
+  ({ name }) => positionals.length === 0 || positionals.some((start) => name.startsWith(start)),
+);
 
 const sound = await Build.sound();
 const hunter = new Hunter(sound.entry);

@@ -25,8 +25,9 @@ import { SeedProcess, seedRange } from './run-seeds.mjs';
 /**
  * The most seeds that the simulator gets for one bug. A change to the code gives each seed another history, so each
  * hunt is a new draw. If one seed finds a bug with the chance p, all of them miss it with (1 - p)^200. The simulator
- * is the finder only where p is about 0.2 or more. Even at p = 0.05 a hunt misses with 3.5e-5, and one of a hundred
- * such hunts misses in 0.35 % of the runs. A hunt ends at the first violation, so only a miss uses the whole budget.
+ * is the finder only of bugs that it has found within five seeds, so p is usually above 0.2. Even at p = 0.05 a hunt
+ * misses with 3.5e-5, and one of 80 such hunts misses in 0.3 % of the runs. A hunt ends at the first violation, so only
+ * a miss uses the whole budget.
  */
 const SIMULATOR_SEEDS_MAX = 200;
 /**
@@ -85,7 +86,8 @@ export class Hunter {
     for (const [index, job] of jobs.entries()) {
       const outcome = await runner.run(job);
       if (outcome.type === 'held') continue;
-      if (outcome.type === 'stuck') return { type: 'missed', why: `seed ${job.seed} did not end: ${outcome.why}` };
+      if (outcome.type === 'stuck')
+        return { type: 'missed', why: `seed ${job.seed} did not end: ${outcome.why}` };
       const key = JSON.stringify(job);
       if (!this.#controls.has(key)) this.#controls.set(key, this.#passWithoutBug(job));
       await this.#controls.get(key);
@@ -101,7 +103,9 @@ export class Hunter {
     if (outcome.type !== 'held') {
       await runner.close();
       const why = outcome.type === 'broken' ? outcome.message : outcome.why;
-      throw new Error(`${JSON.stringify(job)} also fails without the planted bug, so the product has a bug:\n${why}`);
+      throw new Error(
+        `${JSON.stringify(job)} also fails without the planted bug, so the product has a bug:\n${why}`,
+      );
     }
     this.#idle.push(runner);
   }
@@ -115,13 +119,17 @@ async function runTests(bug, file, seeds) {
   for (const [index, seed] of seeds.entries()) {
     const { success, testResults } = await reportOf(bug, file, seed);
     if (success) continue;
-    const failed = testResults.flatMap((each) => each.assertionResults).find(({ status }) => status === 'failed');
+    const failed = testResults
+      .flatMap((each) => each.assertionResults)
+      .find(({ status }) => status === 'failed');
     if (failed === undefined) {
       const messages = testResults.map(({ message }) => message).join('\n');
       throw new Error(`${file} fails with ${bug.name}, but none of its tests does:\n${messages}`);
     }
     // Vitest reports a timeout with this placeholder in its stack.
-    if (failed.failureMessages?.some((message) => /STACK_TRACE_ERROR|Test timed out/u.test(message)) === true) {
+    if (
+      failed.failureMessages?.some((message) => /STACK_TRACE_ERROR|Test timed out/u.test(message)) === true
+    ) {
       return { type: 'missed', why: `"${failed.fullName}" timed out, which a slow machine can also cause` };
     }
     return { type: 'found', by: file, what: failed.fullName, seed, tries: index + 1 };
@@ -154,7 +162,8 @@ async function reportOf(bug, file, seed) {
 
 /** Returns one line about a hunt. @param {string} name of the bug @param {Result} result */
 export function lineOf(name, result) {
-  if (result.type !== 'found') return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no finder'}: ${result.why}`;
+  if (result.type !== 'found')
+    return `${name}: ${result.type === 'missed' ? 'MISSED' : 'no finder'}: ${result.why}`;
   const seed = result.by.startsWith('test/unit/') ? '' : `, seed ${result.seed} (try ${result.tries})`;
   return `${name}: ${result.by}${seed}: ${result.what}`;
 }

@@ -15,10 +15,13 @@ const sources = editedSources(editsOf(bugNamed(process.env['QUORATE_PLANTED'] ??
 
 export default defineConfig({
   root: ROOT,
-  plugins: [{ name: 'planted', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) }, plainExports],
+  plugins: [
+    { name: 'planted', enforce: 'pre', load: (id) => sources.get(path.relative(ROOT, id)) },
+    plainExports,
+  ],
   test: {
     include: ['test/{unit,property}/**/*.test.ts'],
-    setupFiles: ['scripts/planted/seed-properties.mjs'],
+    setupFiles: ['test/support/seed-fast-check.ts'],
     strictTags: false,
     testTimeout: 60_000,
     maxWorkers: 1,

@@ -5,48 +5,76 @@ import type { Edit } from '../../scripts/planted/edits.mjs';
  * new message. Older nodes end with an error when they apply such an entry, and close a connection that brings such a
  * message. Its client protocol is a new one, with a message in each direction that older clients and nodes refuse.
  */
-export const NEXT_VERSION: readonly Edit[] = [{
-file: "src/client/engine/connections.ts",
-find: "endpoint.welcomed(link);",
-replace: `endpoint.welcomed(link);
-    if (welcome.protocol >= 2) this.#outbox.add(connection, { type: 'invented' });`,},{
-file: "src/server/clients/connections.ts",
-find: "if (this.#leaving) this.#ports.toClient(connection, { type: 'goodbye' });",
-replace: `if (answer.protocol >= 2) this.#ports.toClient(connection, { type: 'invented' });
-    if (this.#leaving) this.#ports.toClient(connection, { type: 'goodbye' });`,},{
-file: "src/wire/messages/client-codec.ts",
-find: "askProgress: { tag: 7, fields: { id: requestId } },",
-replace: "askProgress: { tag: 7, fields: { id: requestId } }, invented: { tag: 99, fields: {} },",},{
-file: "src/wire/messages/client-codec.ts",
-find: "events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },",
-replace: `events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },
-  invented: { tag: 99, fields: {} },`,},{
-file: "src/server/cluster/peers.ts",
-find: "import { Founding } from './founding.ts';",
-replace: `import { cluster } from '../../wire/log/envelope.ts';
-import { Founding } from './founding.ts';`,},{
-file: "src/server/cluster/peers.ts",
-find: "this.members.changed(change, this.#links);",
-replace: "this.members.changed(change, this.#links); cluster.level = this.members.level;",},{
-file: "src/server/cluster/peers.ts",
-find: "this.#effects.post({ type: 'peerUp', peer, client: hello.client });",
-replace: `this.#effects.post({ type: 'peerUp', peer, client: hello.client });
-    if (this.members.level >= 3) this.send(peer, { type: 'invented' });`,},{
-file: "src/wire/log/envelope.ts",
-find: "const TIME_OFFSET = 2;",
-replace: "const TIME_OFFSET = 2; const INVENTED_FORMAT = 99; export const cluster = { level: 2 };",},{
-file: "src/wire/log/envelope.ts",
-find: "view.setUint8(0, ENVELOPE_FORMAT);",
-replace: "view.setUint8(0, cluster.level < 3 ? ENVELOPE_FORMAT : INVENTED_FORMAT);",},{
-file: "src/wire/log/envelope.ts",
-find: "if (format !== ENVELOPE_FORMAT) throw new Error(`envelope format ${format} is not known here`);",
-replace: "if (format !== ENVELOPE_FORMAT && format !== INVENTED_FORMAT) throw new Error(`envelope format ${format} is not known here`);",},{
-file: "src/wire/messages/peer-codec.ts",
-find: "ping: { tag: 18, fields: {} },",
-replace: "ping: { tag: 18, fields: {} }, invented: { tag: 99, fields: {} },",},{
-file: "src/wire/versions.ts",
-find: "export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };",
-replace: "export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 2 };",},{
-file: "src/wire/versions.ts",
-find: "export const LEVELS: VersionRange = { min: 2, max: 2 };",
-replace: "export const LEVELS: VersionRange = { min: 2, max: 3 };",}];
+export const NEXT_VERSION: readonly Edit[] = [
+  {
+    file: 'src/client/engine/connections.ts',
+    find: 'endpoint.welcomed(link);',
+    replace: `endpoint.welcomed(link);
+    if (welcome.protocol >= 2) this.#outbox.add(connection, { type: 'invented' });`,
+  },
+  {
+    file: 'src/server/clients/connections.ts',
+    find: "if (this.#leaving) this.#ports.toClient(connection, { type: 'goodbye' });",
+    replace: `if (answer.protocol >= 2) this.#ports.toClient(connection, { type: 'invented' });
+    if (this.#leaving) this.#ports.toClient(connection, { type: 'goodbye' });`,
+  },
+  {
+    file: 'src/wire/messages/client-codec.ts',
+    find: 'askProgress: { tag: 7, fields: { id: requestId } },',
+    replace: 'askProgress: { tag: 7, fields: { id: requestId } }, invented: { tag: 99, fields: {} },',
+  },
+  {
+    file: 'src/wire/messages/client-codec.ts',
+    find: 'events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },',
+    replace: `events: { tag: 8, fields: { ids: oneOrMore(requestId), revision: count, more: bool, events: bytes } },
+  invented: { tag: 99, fields: {} },`,
+  },
+  {
+    file: 'src/server/cluster/peers.ts',
+    find: "import { Founding } from './founding.ts';",
+    replace: `import { cluster } from '../../wire/log/envelope.ts';
+import { Founding } from './founding.ts';`,
+  },
+  {
+    file: 'src/server/cluster/peers.ts',
+    find: 'this.members.changed(change, this.#links);',
+    replace: 'this.members.changed(change, this.#links); cluster.level = this.members.level;',
+  },
+  {
+    file: 'src/server/cluster/peers.ts',
+    find: "this.#effects.post({ type: 'peerUp', peer, client: hello.client });",
+    replace: `this.#effects.post({ type: 'peerUp', peer, client: hello.client });
+    if (this.members.level >= 3) this.send(peer, { type: 'invented' });`,
+  },
+  {
+    file: 'src/wire/log/envelope.ts',
+    find: 'const TIME_OFFSET = 2;',
+    replace: 'const TIME_OFFSET = 2; const INVENTED_FORMAT = 99; export const cluster = { level: 2 };',
+  },
+  {
+    file: 'src/wire/log/envelope.ts',
+    find: 'view.setUint8(0, ENVELOPE_FORMAT);',
+    replace: 'view.setUint8(0, cluster.level < 3 ? ENVELOPE_FORMAT : INVENTED_FORMAT);',
+  },
+  {
+    file: 'src/wire/log/envelope.ts',
+    find: 'if (format !== ENVELOPE_FORMAT) throw new Error(`envelope format ${format} is not known here`);',
+    replace:
+      'if (format !== ENVELOPE_FORMAT && format !== INVENTED_FORMAT) throw new Error(`envelope format ${format} is not known here`);',
+  },
+  {
+    file: 'src/wire/messages/peer-codec.ts',
+    find: 'ping: { tag: 18, fields: {} },',
+    replace: 'ping: { tag: 18, fields: {} }, invented: { tag: 99, fields: {} },',
+  },
+  {
+    file: 'src/wire/versions.ts',
+    find: 'export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 1 };',
+    replace: 'export const CLIENT_PROTOCOL: VersionRange = { min: 1, max: 2 };',
+  },
+  {
+    file: 'src/wire/versions.ts',
+    find: 'export const LEVELS: VersionRange = { min: 2, max: 2 };',
+    replace: 'export const LEVELS: VersionRange = { min: 2, max: 3 };',
+  },
+];

@@ -95,7 +95,7 @@ export const ACCESS_RULES = [
     file: 'src/server/clients/connections.ts',
     find: 'this.watches.recheck();',
     replace: '',
-    finder: { test: 'test/unit/server/authorization/' },
+    finder: { test: 'test/unit/server/authorization/rules-in-loop.test.ts' },
   },
   {
     name: 'server-rules-watch-of-any-range',

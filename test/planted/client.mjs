@@ -33,7 +33,7 @@ export const CLIENT = [
       if (!lease.lost.aborted && !isTooLate(error)) throw error;`,
     replace: `if (!lease.lost.aborted && !isTooLate(error)) throw error;
       await calls.awaited(lease.end(), FAREWELL);`,
-    finder: { test: 'test/unit/client/coordination/wait-deadline.test.ts' },
+    finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
   {
     name: 'client-job-done-without-fence',
@@ -41,7 +41,7 @@ export const CLIENT = [
     file: 'src/client/coordination/queue.ts',
     find: 'await this.#store.delete(this.entry.key, { ...options, fence: this });',
     replace: 'await this.#store.delete(this.entry.key, options);',
-    finder: { test: 'test/unit/client/coordination' },
+    finder: { test: 'test/unit/client/coordination/together.test.ts' },
   },
   {
     name: 'client-outage-is-overload',
@@ -66,7 +66,7 @@ export const CLIENT = [
     file: 'src/client/engine/requests.ts',
     find: 'if (mayApplyTwice(request) || !this.#retry) {',
     replace: 'if (!this.#retry) {',
-    finder: { test: 'test/unit/client/engine-' },
+    finder: { test: 'test/unit/client/engine-liveness.test.ts' },
   },
   {
     name: 'client-resends-unknown-write',
@@ -74,7 +74,7 @@ export const CLIENT = [
     file: 'src/client/engine/requests.ts',
     find: "const safe = !mayApplyTwice(request) || error.outcome === 'not-applied';",
     replace: "const safe = !mayApplyTwice(request) || error.outcome !== 'applied';",
-    finder: { test: 'test/unit/client/engine-' },
+    finder: { test: 'test/unit/client/engine-outcomes.test.ts' },
   },
   {
     name: 'client-session-acknowledges-what-is-open',
@@ -90,7 +90,7 @@ export const CLIENT = [
     file: 'src/client/engine/sessions/session-writes.ts',
     find: 'slot.unknown();',
     replace: 'slot.settled();',
-    finder: { test: 'test/unit/client/engine-sessions test/unit/client/sessions' },
+    finder: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
     name: 'client-session-new-number-for-a-retry',
@@ -114,7 +114,7 @@ export const CLIENT = [
     file: 'src/client/engine/sessions/session-writes.ts',
     find: "return request.outcomeUnknown ? 'final' : 'anew';",
     replace: "return 'anew';",
-    finder: { test: 'test/unit/client/engine-sessions test/unit/client/sessions' },
+    finder: { test: 'test/unit/client/engine-sessions.test.ts' },
   },
   {
     name: 'client-timeout-says-not-applied',
@@ -133,7 +133,7 @@ export const CLIENT = [
     find: `const [own, before] = last.entries;
     if (own?.key !== mine) throw new QuorateError('LEASE_NOT_FOUND', \`the ticket \${mine} is gone\`);`,
     replace: 'const before = last.entries.find(({ key }) => key !== mine);',
-    finder: { test: 'test/unit/client/coordination' },
+    finder: { test: 'test/unit/client/coordination/lock.test.ts' },
   },
   {
     name: 'client-watch-credit-only-when-heard',

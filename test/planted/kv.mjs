@@ -81,7 +81,7 @@ export const KV = [
     file: 'src/kv/digest/state-hash.ts',
     find: 'numbers.setFloat64(16, floor, true);',
     replace: '',
-    finder: { test: 'test/unit/kv/digest test/unit/kv/compaction' },
+    finder: { test: 'test/unit/kv/digest.test.ts' },
   },
   {
     name: 'kv-entry-shares-revision',
@@ -89,7 +89,7 @@ export const KV = [
     file: 'src/kv/entry/progress.ts',
     find: 'this.#wanted = wanted; this.#changed = false;',
     replace: 'this.#wanted = wanted; if (ordinal === 0) this.#changed = false;',
-    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
+    finder: { test: 'test/unit/kv/revisions.test.ts' },
   },
   {
     name: 'kv-failed-txn-keeps-half',
@@ -105,7 +105,7 @@ export const KV = [
     file: 'src/kv/history/event-ring.ts',
     find: 'const back = far >= boundary ? far : this.previous(number);',
     replace: 'const back = far > 0 ? far : this.previous(number);',
-    finder: { test: 'test/unit/kv/event-chains test/unit/kv/history' },
+    finder: { test: 'test/unit/kv/history.test.ts' },
   },
   {
     name: 'kv-fence-holds-while-free',
@@ -155,7 +155,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/fences/fence-table.ts',
     find: 'for (const { prefix, line } of this.#rows.values()) if (inRange(prefix, range)) lines.add(line);',
     replace: '',
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    finder: { test: 'test/unit/kv/fences.test.ts' },
   },
   {
     name: 'kv-fence-shorter-prefix-wins',
@@ -163,7 +163,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/fences/fence-table.ts',
     find: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => right - left);',
     replace: 'this.#lengths = [...new Set(lengths)].toSorted((left, right) => left - right);',
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    finder: { test: 'test/unit/kv/fences.test.ts' },
   },
   {
     name: 'kv-fence-token-is-last-put',
@@ -187,7 +187,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/fences/fence.ts',
     find: "return { type: 'fenceVerify', holds: current === query.token, current };",
     replace: "return { type: 'fenceVerify', holds: current !== null && current >= query.token, current };",
-    finder: { simulator: { minutes: 0.1, extras: 'never' } },
+    finder: { test: 'test/unit/kv/fences.test.ts' },
   },
   {
     name: 'kv-fences-end-with-restore',
@@ -359,7 +359,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/sessions/session.ts',
     find: 'return session !== null && session.deadlineMs <= state.clusterTimeMs && sessions.close(id);',
     replace: 'return session !== null && sessions.close(id);',
-    finder: { test: 'test/unit/kv/sessions' },
+    finder: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
     name: 'kv-session-reply-not-in-digest',
@@ -375,7 +375,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/sessions/session.ts',
     find: 'sessions.keep(id, sequence, null);',
     replace: '',
-    finder: { test: 'test/unit/kv/sessions test/unit/kv/session-replies' },
+    finder: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
     name: 'kv-session-runs-acknowledged',
@@ -387,7 +387,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     replace: `sessions.acknowledge(id, Math.min(request.acknowledgedThrough, sequence - 1));
   const { acknowledgedThrough } = session;
   if (sequence < acknowledgedThrough) {`,
-    finder: { test: 'test/unit/kv/sessions test/unit/kv/session-replies' },
+    finder: { test: 'test/unit/kv/sessions.test.ts' },
   },
   {
     name: 'kv-stale-version-passes',
@@ -434,7 +434,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
         replace: 'writes.keys.some((key) => keys.has(key) || ranges.some((range) => isIn(key, range)));',
       },
     ],
-    finder: { simulator: { snapshots: 'never', minutes: 0.1 } },
+    finder: { test: 'test/unit/kv/txn.test.ts' },
   },
   {
     name: 'kv-txn-steps-have-revisions',

@@ -6,7 +6,7 @@ export const RAFT = [
     file: 'src/raft/log/write-queue.ts',
     find: 'for (const write of this.#inFlight) write.lastIndex = Math.min(write.lastIndex, index - 1);',
     replace: '',
-    finder: { test: 'test/unit/raft/' },
+    finder: { test: 'test/unit/raft/write-queue.test.ts' },
   },
   {
     name: 'raft-ack-before-fsync',
@@ -30,13 +30,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'const match = Math.min(writes.durable.index, role.accepted);',
     replace: 'const match = writes.durable.index;',
-    finder: {
-      simulator: {
-        snapshots: 'never',
-        kinds: ['isolate', 'partition', 'slow-disk', 'climate'],
-        load: 'light',
-      },
-    },
+    finder: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
     name: 'raft-apply-before-durable',
@@ -52,7 +46,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'core.committed = Math.max(core.committed, Math.min(message.commit, follower.accepted));',
     replace: 'core.committed = Math.max(core.committed, Math.min(message.commit, core.log.lastIndex));',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    finder: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
     name: 'raft-commit-old-term-by-count',
@@ -99,9 +93,7 @@ export const RAFT = [
         replace: '',
       },
     ],
-    finder: {
-      simulator: { snapshots: 'never', kinds: ['crash', 'isolate', 'one-way', 'clog'], load: 'light' },
-    },
+    finder: { simulator: { snapshots: 'never', kinds: ['crash', 'isolate', 'one-way', 'clog'] } },
   },
   {
     name: 'raft-forgotten-match-kept',
@@ -172,7 +164,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'follower.accepted = Math.max(follower.accepted, matched, core.committed);',
     replace: 'follower.accepted = Math.max(follower.accepted, matched, core.log.lastIndex);',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    finder: { test: 'test/unit/raft/log-repair.test.ts' },
   },
   {
     name: 'raft-quorum-sort',
@@ -188,7 +180,7 @@ export const RAFT = [
     file: 'src/raft/state/reads.ts',
     find: 'this.#latest += 1;',
     replace: 'this.#latest = 1;',
-    finder: { test: 'test/unit/raft/read-index' },
+    finder: { test: 'test/unit/raft/read-index.test.ts' },
   },
   {
     name: 'raft-read-before-noop',
@@ -196,7 +188,7 @@ export const RAFT = [
     file: 'src/raft/replication/leader.ts',
     find: 'role.reads.add(ref, Math.max(core.committed, role.noopIndex));',
     replace: 'role.reads.add(ref, core.committed);',
-    finder: { test: 'test/unit/raft/read-index' },
+    finder: { test: 'test/unit/raft/read-index.test.ts' },
   },
   {
     name: 'raft-read-without-quorum',
@@ -206,7 +198,7 @@ export const RAFT = [
     id === core.id ? leader.reads.latest : (leader.peers.get(id)?.readSeq ?? 0),
   );`,
     replace: 'const confirmed = leader.reads.latest;',
-    finder: { test: 'test/unit/raft/read-index' },
+    finder: { test: 'test/unit/raft/read-index.test.ts' },
   },
   {
     name: 'raft-replacement-skips-joint',
@@ -248,7 +240,7 @@ export const RAFT = [
     find: 'if (holds(core, message.base)) core.committed = Math.max(core.committed, message.base.index);',
     replace:
       'if (message.base.index <= core.log.lastIndex) core.committed = Math.max(core.committed, message.base.index);',
-    finder: { test: 'test/unit/raft/compaction' },
+    finder: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
     name: 'raft-snapshot-commit-forgotten',
@@ -271,7 +263,7 @@ export const RAFT = [
         replace: 'this.#next = next;',
       },
     ],
-    finder: { test: 'test/unit/raft/' },
+    finder: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
     name: 'raft-truncate-on-overlap',
@@ -279,13 +271,7 @@ export const RAFT = [
     file: 'src/raft/state/store-entries.ts',
     find: 'if (term === entry.term) continue;',
     replace: '',
-    finder: {
-      simulator: {
-        snapshots: 'never',
-        kinds: ['isolate', 'partition', 'slow-disk', 'climate'],
-        load: 'light',
-      },
-    },
+    finder: { simulator: { snapshots: 'never', kinds: ['isolate', 'partition', 'slow-disk', 'climate'] } },
   },
   {
     name: 'raft-two-step-vote-write',
@@ -294,7 +280,7 @@ export const RAFT = [
     find: 'const hardState = renewed ? { term: core.term, votedFor: core.votedFor } : lastHardState;',
     replace: `const term = lastHardState.votedFor === core.votedFor ? core.term : lastHardState.term;
   const hardState = renewed ? { term, votedFor: core.votedFor } : lastHardState;`,
-    finder: { test: 'test/unit/raft/' },
+    finder: { test: 'test/unit/raft/compaction.test.ts' },
   },
   {
     name: 'raft-vote-before-fsync',

@@ -6,9 +6,7 @@ export const SERVER = [
     file: 'src/server/reads/read-path.ts',
     find: 'this.#learn(question.askedAt, index, now);',
     replace: 'this.#learn(now, index, now);',
-    finder: {
-      simulator: { reads: 'every', kinds: ['slow-links', 'clog', 'sleep'], extras: 'never', load: 'light' },
-    },
+    finder: { test: 'test/unit/server/read-levels.test.ts' },
   },
   {
     name: 'server-backup-misses-newest-writes',
@@ -16,7 +14,7 @@ export const SERVER = [
     file: 'src/server/snapshots/on-demand.ts',
     find: 'if (demand.id !== null || manifest.last.index < demand.through) continue;',
     replace: 'if (demand.id !== null) continue;',
-    finder: { test: 'test/unit/server/backups' },
+    finder: { test: 'test/unit/server/backups/on-demand.test.ts' },
   },
   {
     name: 'server-bounded-ignores-applied',
@@ -32,7 +30,7 @@ export const SERVER = [
     file: 'src/server/node/node-core.ts',
     find: 'await this.#stored.idle();',
     replace: '',
-    finder: { test: 'test/unit/server/snapshots' },
+    finder: { test: 'test/unit/server/snapshots/closing.test.ts' },
   },
   {
     name: 'server-cluster-time-goes-back',
@@ -48,7 +46,7 @@ export const SERVER = [
     file: 'src/server/snapshots/retention.ts',
     find: 'const oldest = store.manifests.findLast(({ id }) => withLog.has(id));',
     replace: 'const oldest = store.manifests.find(({ id }) => withLog.has(id));',
-    finder: { test: 'test/unit/server/snapshots' },
+    finder: { test: 'test/unit/server/snapshots/fetching.test.ts' },
   },
   {
     name: 'server-deletion-under-way-for-ever',
@@ -95,7 +93,7 @@ export const SERVER = [
     file: 'src/server/writes/forwarding.ts',
     find: 'for (const request of group) request.mayApply = true;',
     replace: '',
-    finder: { test: 'test/unit/server/forwarding test/unit/server/placed-writes' },
+    finder: { test: 'test/unit/server/forwarding.test.ts' },
   },
   {
     name: 'server-full-disks-stay-full',
@@ -111,7 +109,7 @@ export const SERVER = [
     file: 'src/server/snapshots/fetcher.ts',
     find: 'return this.#options.machine.appliedIndex >= lastIndexIn(id);',
     replace: 'return lastIndexIn(id) < 0;',
-    finder: { test: 'test/unit/server/snapshots' },
+    finder: { test: 'test/unit/server/snapshots/fetching.test.ts' },
   },
   {
     name: 'server-learner-promoted-behind',
@@ -142,7 +140,7 @@ export const SERVER = [
     file: 'src/server/writes/placed-writes.ts',
     find: 'if (index <= this.#begun.index) return this.#owner.missed(request);',
     replace: 'if (index <= this.#begun.index) return this.#owner.lost([request]);',
-    finder: { test: 'test/unit/server/forwarding test/unit/server/placed-writes' },
+    finder: { test: 'test/unit/server/placed-writes.test.ts' },
   },
   {
     name: 'server-older-copy-believed',
@@ -168,7 +166,7 @@ export const SERVER = [
     find: "this.#ask({ type: 'peer', peer, link: this.#view.linkTo(peer), batch, askedAt: now }, now);",
     replace: `const index = this.#raft.status().committed;
     this.#ports.toPeer(peer, { type: 'readIndexReply', batch, index });`,
-    finder: { test: 'test/unit/server/read-levels test/unit/server/forwarding test/unit/server/node-loop' },
+    finder: { test: 'test/unit/server/node-loop-leading.test.ts' },
   },
   {
     name: 'server-placed-write-may-not-apply',
@@ -204,7 +202,7 @@ export const SERVER = [
       this.#question = { ...this.#question, requests: [...this.#question.requests, ...this.#takeFresh()] };
       return;
     }`,
-    finder: { test: 'test/unit/server/read-levels test/unit/server/forwarding test/unit/server/node-loop' },
+    finder: { test: 'test/unit/server/node-loop.test.ts' },
   },
   {
     name: 'server-restore-believes-checksum-alone',
@@ -212,7 +210,7 @@ export const SERVER = [
     file: 'src/server/backups/read-backup.ts',
     find: 'if (isSoundChunk(this.manifest, place, chunk, SNAPSHOT_CHUNK_BYTES)) {',
     replace: 'if (chunk.length === to - from) {',
-    finder: { test: 'test/unit/server/backups' },
+    finder: { test: 'test/unit/server/backups/restoring.test.ts' },
   },
   {
     name: 'server-second-entry-forgotten',
@@ -236,7 +234,7 @@ export const SERVER = [
     file: 'src/server/snapshots/fetcher.ts',
     find: 'if (this.#options.durableTerm() < manifest.term) return;',
     replace: '',
-    finder: { test: 'test/unit/server/snapshots' },
+    finder: { test: 'test/unit/server/snapshots/fetching.test.ts' },
   },
   {
     name: 'server-states-compared-anywhere',
@@ -244,15 +242,15 @@ export const SERVER = [
     file: 'src/server/integrity/state-comparison.ts',
     find: 'const told = this.#told.get(voter)?.find(({ at }) => at.index === index);',
     replace: 'const told = this.#told.get(voter)?.at(-1);',
-    finder: { test: 'test/unit/server/integrity' },
+    finder: { test: 'test/unit/server/integrity/state-comparison.test.ts' },
   },
   {
     name: 'server-unknown-write-offered-again',
     harm: 'When the link to the leader breaks, forwarded writes without a known position are sent again instead of being answered as unknown. Those that the leader had proposed are applied twice.',
     file: 'src/server/writes/write-path.ts',
     find: "for (const request of this.#forwarding.lost(peer)) this.#unknown(request, 'UNAVAILABLE', message);",
-    replace: "for (const request of this.#forwarding.lost(peer)) if (message !== '') this.#again(request);",
-    finder: { test: 'test/unit/server/forwarding test/unit/server/placed-writes' },
+    replace: 'this.#again([...this.#forwarding.lost(peer)]);',
+    finder: { test: 'test/unit/server/node-loop.test.ts' },
   },
   {
     name: 'server-watch-filter-inverted',
@@ -325,6 +323,6 @@ export const SERVER = [
     file: 'src/server/integrity/state-comparison.ts',
     find: 'const right = states.find((ids) => 2 * ids.length > voters.length);',
     replace: 'const right = states.find((ids) => ids.length > 1);',
-    finder: { test: 'test/unit/server/integrity' },
+    finder: { test: 'test/unit/server/integrity/state-comparison.test.ts' },
   },
 ];

@@ -39,7 +39,7 @@ export const STORAGE = [
       });
     };
     attempt();`,
-    finder: { test: 'test/unit/storage/log-store' },
+    finder: { test: 'test/unit/storage/log-store.test.ts' },
   },
   {
     name: 'storage-genesis-not-awaited',
@@ -47,9 +47,7 @@ export const STORAGE = [
     file: 'src/storage/data-directory.ts',
     find: 'await this.#parts.place.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
     replace: 'void this.#parts.place.files.replace(IDENTITY_FILE, encodeIdentity(identity));',
-    finder: {
-      test: 'test/unit/storage/data-directory test/unit/storage/log-store test/unit/storage/watermark',
-    },
+    finder: { test: 'test/unit/storage/data-directory.test.ts' },
   },
   {
     name: 'storage-identity-before-watermark',
@@ -92,7 +90,7 @@ export const STORAGE = [
         replace: 'const vouched = watermark?.end.index ?? 0;',
       },
     ],
-    finder: { test: 'test/unit/storage/recovery test/unit/storage/watermark' },
+    finder: { test: 'test/unit/storage/recovery.test.ts' },
   },
   {
     name: 'storage-lost-batches-accepted',
@@ -100,7 +98,7 @@ export const STORAGE = [
     file: 'src/storage/log/recovery.ts',
     find: 'holds: ({ watermark, record }) => (record?.writes ?? 0) < (watermark?.writes ?? 0),',
     replace: 'holds: ({ watermark, record }) => record === null && (watermark?.writes ?? 0) > 0,',
-    finder: { test: 'test/unit/storage/recovery test/unit/storage/watermark' },
+    finder: { test: 'test/unit/storage/recovery.test.ts' },
   },
   {
     name: 'storage-renewal-keeps-incarnation',
@@ -117,7 +115,7 @@ export const STORAGE = [
     file: 'src/storage/log/block-codec.ts',
     find: "if (state.kind !== 'sound') return state;",
     replace: "if (state.kind === 'unsupported') return state;",
-    finder: { test: 'test/unit/storage/log-store test/unit/storage/log-check test/unit/storage/bit-flips' },
+    finder: { test: 'test/unit/storage/bit-flips.test.ts' },
   },
   {
     name: 'storage-small-batches-unrecorded',

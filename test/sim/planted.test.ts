@@ -3,12 +3,12 @@ import { Hunter, lineOf, type Result, summaryOf } from '../../scripts/planted/hu
 import type { Bug } from '../planted/bug.mjs';
 import { bugNamed, BUGS } from '../planted/bugs.mjs';
 
-/** `npm test` hunts these. Nearly every seed finds them, each by another invariant. */
+/** `npm test` hunts these. Nearly every seed finds them. */
 const QUICK = [
   'kv-conflict-takes-revision',
   'raft-ack-before-fsync',
-  'raft-pre-vote-bumps-term',
-  'storage-vote-forgotten',
+  'raft-apply-before-durable',
+  'kv-lease-keys-end-apart',
 ].map(bugNamed);
 
 const hunter = new Hunter(inject('soundEntry'));

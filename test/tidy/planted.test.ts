@@ -31,7 +31,9 @@ test('an edit is refused if its text is missing or ambiguous, whatever its white
   const edit = { file: 'package.json', replace: '' };
   expect(() => editedSources([{ ...edit, find: 'no such text' }])).toThrow(/0 times, not once\. Update/u);
   expect(() => editedSources([{ ...edit, find: '"types"' }])).toThrow(/not once\. Add a neighbouring line/u);
-  expect(editedSources([{ ...edit, find: '{ "name":\n"quorate",' }]).get(edit.file)).toMatch(/^\s+"version"/u);
+  expect(editedSources([{ ...edit, find: '{ "name":\n"quorate",' }]).get(edit.file)).toMatch(
+    /^\s+"version"/u,
+  );
 });
 
 test('each planted bug has its own name', () => {
@@ -41,5 +43,7 @@ test('each planted bug has its own name', () => {
 
 test('a test that is named as the finder of a bug is a file of unit or property tests', () => {
   const files = new Set([...paths('test/unit'), ...paths('test/property')]);
-  expect(BUGS.filter(({ finder }) => 'test' in finder && !files.has(finder.test)).map(({ name }) => name)).toEqual([]);
+  expect(
+    BUGS.filter(({ finder }) => 'test' in finder && !files.has(finder.test)).map(({ name }) => name),
+  ).toEqual([]);
 });
