@@ -25,7 +25,7 @@ import { SeedProcess, seedRange } from './run-seeds.mjs';
 /**
  * The most seeds that the simulator gets for one bug. A change to the code gives each seed another history, so each
  * hunt is a new draw. If one seed finds a bug with the chance p, all of them miss it with (1 - p)^200. The simulator
- * is the finder only of bugs that it has found within five seeds, so p is usually above 0.2. Even at p = 0.05 a hunt
+ * is the finder only of bugs that it has found within six seeds, so p is usually above 0.2. Even at p = 0.05 a hunt
  * misses with 3.5e-5, and one of 80 such hunts misses in 0.3 % of the runs. A hunt ends at the first violation, so only
  * a miss uses the whole budget.
  */

@@ -271,7 +271,7 @@ export const RAFT = [
     file: 'src/raft/state/store-entries.ts',
     find: 'if (term === entry.term) continue;',
     replace: '',
-    finder: { simulator: { snapshots: 'never', kinds: ['isolate', 'partition', 'slow-disk', 'climate'] } },
+    finder: { test: 'test/property/raft/raft.property.test.ts' },
   },
   {
     name: 'raft-two-step-vote-write',

@@ -132,7 +132,7 @@ export const SERVER = [
     file: 'src/server/reads/read-path.ts',
     find: 'this.#question = null; this.#bounded.unanswered();',
     replace: 'this.#bounded.unanswered();',
-    finder: { simulator: { extras: 'never', load: 'light' } },
+    finder: { test: 'test/unit/server/node-loop.test.ts' },
   },
   {
     name: 'server-missed-write-offered-again',
@@ -157,7 +157,7 @@ export const SERVER = [
         replace: '',
       },
     ],
-    finder: { simulator: { extras: 'never', load: 'light' } },
+    finder: { test: 'test/unit/server/write-counts.test.ts' },
   },
   {
     name: 'server-peer-reads-unconfirmed',
@@ -190,7 +190,7 @@ export const SERVER = [
     file: 'src/server/reads/read-path.ts',
     find: 'if (index > this.#machine.appliedIndex) this.#await(index, requests);',
     replace: 'if (index > this.#machine.appliedIndex && requests.length === 0) this.#await(index, requests);',
-    finder: { simulator: { snapshots: 'never', load: 'light' } },
+    finder: { simulator: { snapshots: 'never' } },
   },
   {
     name: 'server-read-joins-open-question',
@@ -226,7 +226,7 @@ export const SERVER = [
     file: 'src/server/clients/client-port.ts',
     find: "this.#post({ type: 'clientSlow', connection, isSlow: false });",
     replace: '',
-    finder: { simulator: { minutes: 0.3, load: 'heavy', kinds: ['deaf-clients'], extras: 'never' } },
+    finder: { test: 'test/unit/server/client-port.test.ts' },
   },
   {
     name: 'server-snapshot-before-its-term',
@@ -298,7 +298,7 @@ export const SERVER = [
     file: 'src/server/watches/watches.ts',
     find: 'if (watch.at !== null || !this.#mayHear(watch)) continue;',
     replace: '',
-    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+    finder: { test: 'test/unit/server/watches/watches.test.ts' },
   },
   {
     name: 'server-watch-skips-the-floor',
@@ -307,7 +307,7 @@ export const SERVER = [
     find: 'const at = from > revision ? null : changes.placeOf(from);',
     replace:
       'const at = from > revision ? null : changes.placeOf(Math.max(from, this.#machine.history.floor + 1));',
-    finder: { simulator: { locks: 'never', minutes: 0.1 } },
+    finder: { test: 'test/unit/server/watches/watches.test.ts' },
   },
   {
     name: 'server-watch-told-twice',

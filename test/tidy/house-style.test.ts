@@ -14,8 +14,8 @@ import {
 } from './house-style.ts';
 import { codeFiles, paths, ROOT, textFiles } from './repository.ts';
 
-/** The only file whose default export is required by the tool that reads it. */
-const VITEST_CONFIG = 'vitest.config.ts';
+/** The only files whose default export is required by the tool that reads them. */
+const VITEST_CONFIGS = ['vitest.config.ts', 'scripts/planted/vitest.config.mjs'];
 const THESE_RULES = 'test/tidy/house-style';
 
 test(`no file of src is longer than ${LINES_MAX} lines`, () => {
@@ -34,7 +34,7 @@ test('each folder of src has a README.md', () => {
 });
 
 test('no any, no non-null assertion, no default export, no silenced compiler, no TODO', () => {
-  const files = codeFiles().filter((file) => file.path !== VITEST_CONFIG);
+  const files = codeFiles().filter((file) => !VITEST_CONFIGS.includes(file.path));
   expect(files.flatMap(looseTypes)).toEqual([]);
 });
 

@@ -183,6 +183,26 @@ test('of many clients that do not read, those that stopped reading first are dis
   expect(open.lastIndexOf(false)).toBeLessThan(open.indexOf(true));
 });
 
+test('the port tells the loop when a client stops reading, and when it has caught up', () => {
+  const told: boolean[] = [];
+  const port = new ClientPort({
+    post: (event) => event.type === 'clientSlow' && told.push(event.isSlow),
+    limits: DEFAULT_LIMITS,
+    nextId: () => 1,
+    clock: stoppedClock(endOfTurn),
+    memory: clientMemory(),
+  });
+  const socket = new CountingSocket();
+  port.accept(socket, 'token:ci');
+  for (const nonce of [1, 2, 3]) {
+    port.send(1, { type: 'pong', nonce });
+    port.flush();
+  }
+  expect(told).toEqual([true]);
+  while (socket.bytes > 0) socket.take();
+  expect(told).toEqual([true, false]);
+});
+
 test('clients that connect before the node is ready get staggered retry-after times', () => {
   const port = portAlone();
   const toldMs = (now: number): unknown => {
