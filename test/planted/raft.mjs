@@ -14,7 +14,7 @@ export const RAFT = [
     file: 'src/raft/replication/follower.ts',
     find: 'const match = Math.min(writes.durable.index, role.accepted);',
     replace: 'const match = role.accepted;',
-    finder: { simulator: { snapshots: 'never' } },
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'raft-ack-before-term-is-durable',
@@ -38,7 +38,7 @@ export const RAFT = [
     file: 'src/raft/replication/apply.ts',
     find: 'return Math.min(core.committed, core.writes.durable.index);',
     replace: 'return core.committed;',
-    finder: { simulator: { snapshots: 'never' } },
+    finder: { simulator: { minutes: 0.1, snapshots: 'never' } },
   },
   {
     name: 'raft-commit-from-unmatched-heartbeat',
