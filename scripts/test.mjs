@@ -9,7 +9,8 @@
  * @typedef {Readonly<Record<string, string>>} Env
  * @typedef {{ readonly full: boolean, readonly strict: boolean, readonly named: readonly string[] }} Options
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { statSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -36,6 +37,15 @@ QUORATE_SEED=NUMBER gives the simulator and the property tests other seeds.
 As root on Debian, this installs the packages that the tests need, and names them first.`;
 
 process.exitCode = await main();
+handBack();
+
+/** After root has run in the checkout of another user, that user must be able to replace the build and the caches. */
+function handBack() {
+  const { uid, gid } = statSync(ROOT);
+  if (process.getuid?.() !== 0 || uid === 0) return;
+  const made = ['dist', 'node_modules/.vite', 'node_modules/.vite-temp'];
+  spawnSync('chown', ['-R', '-h', `${uid}:${gid}`, ...made], { cwd: ROOT });
+}
 
 async function main() {
   const options = parseOptions();

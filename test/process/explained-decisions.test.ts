@@ -3,8 +3,11 @@ import { expect, test } from 'vitest';
 
 import { type LocalNode, startCluster } from '../support/cluster.ts';
 
+/** A killed leader is noticed by its closed connections, so the test does not wait for this timeout. */
+const NO_SPONTANEOUS_ELECTION = ['--election-timeout-min-ms', '3000', '--election-timeout-max-ms', '6000'];
+
 test('after the leader was killed, the logs contain the reason of the election and of each vote', async () => {
-  await using cluster = await startCluster({ args: ['--log-level', 'debug'] });
+  await using cluster = await startCluster({ args: ['--log-level', 'debug', ...NO_SPONTANEOUS_ELECTION] });
   const old = await cluster.leader();
   const [follower] = await cluster.followers();
   if (follower === undefined) throw new Error('a cluster of three has followers');

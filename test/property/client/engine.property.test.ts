@@ -68,7 +68,7 @@ test('under any node and network faults, each request settles once in time, no w
     { numRuns: runs(400) },
   );
   // Ensures that the runs had enough requests to test anything.
-  expect(sent).toBeGreaterThan(1_000);
-  expect(settled).toBeGreaterThan(1_000);
-  expect(again).toBeGreaterThan(100);
+  expect(sent).toBeGreaterThan(runs(1_000));
+  expect(settled).toBeGreaterThan(runs(1_000));
+  expect(again).toBeGreaterThan(runs(100));
 });

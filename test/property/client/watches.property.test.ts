@@ -165,6 +165,6 @@ test('a watch receives the whole history despite all faults: without gaps or rep
     { numRuns: runs(150) },
   );
   // Ensures that the faults have interrupted the watch often enough.
-  expect(attachments).toBeGreaterThan(300);
-  expect(told).toBeGreaterThan(500);
+  expect(attachments).toBeGreaterThan(runs(300));
+  expect(told).toBeGreaterThan(runs(500));
 });

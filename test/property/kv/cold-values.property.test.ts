@@ -49,5 +49,5 @@ test('the memory limit for values does not affect answers, digests or snapshots'
     }),
     { numRuns: runs(150) },
   );
-  expect(coldReads).toBeGreaterThan(1_000);
+  expect(coldReads).toBeGreaterThan(runs(1_000));
 });

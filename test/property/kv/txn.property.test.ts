@@ -74,5 +74,5 @@ test('a transaction that passes validation never fails with DUPLICATE_KEY when i
     }),
     { numRuns: runs(300) },
   );
-  expect(passed).toBeGreaterThan(50);
+  expect(passed).toBeGreaterThan(runs(50));
 });

@@ -125,5 +125,5 @@ test('reads and writes affect only the ranges that the rules allow', () => {
     ),
     { numRuns: runs(700) },
   );
-  expect(allowed).toBeGreaterThan(3_000);
+  expect(allowed).toBeGreaterThan(runs(3_000));
 });

@@ -260,7 +260,7 @@ describe('a disk on which one operation fails', () => {
         }),
         { numRuns: runs(60) },
       );
-      expect(happened).toBeGreaterThan(20);
+      expect(happened).toBeGreaterThan(runs(20));
     });
   }
 });

@@ -46,8 +46,8 @@ it('both checkers reject a refused write that is reported as successful, and the
     }),
     { numRuns: runs(300) },
   );
-  expect(told.done).toBeGreaterThan(50);
-  expect(told['kept out']).toBeGreaterThan(50);
+  expect(told.done).toBeGreaterThan(runs(50));
+  expect(told['kept out']).toBeGreaterThan(runs(50));
   // Without a log, some of these histories can be explained by concurrent operations.
   expect(seen.done).toBeGreaterThan(told.done / 2);
   expect(seen['kept out']).toBeGreaterThan(told['kept out'] / 2);
