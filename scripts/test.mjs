@@ -96,19 +96,19 @@ async function runAll({ full, named }) {
   // apt mostly waits for the network and the disk, so the compiler runs meanwhile.
   const [, [built, ...checks]] = await Promise.all([provide(programs, print), compile(named.length === 0)]);
   if (built.state === 'failed') return { outcomes: [built, ...checks], lacks: {} };
-  return await withMachine(wanted, async (lacks, env) => {
-    const selection = { QUORATE_TESTS: full ? 'full' : 'short', QUORATE_LACKS: Object.keys(lacks).join() };
-    const tests = await runTests(tiers, { ...env, ...selection });
-    return { outcomes: [built, ...checks, ...tests], lacks };
+  const { outcomes, lacks } = await withMachine(wanted, async (missing, env) => {
+    const selection = { QUORATE_TESTS: full ? 'full' : 'short', QUORATE_LACKS: Object.keys(missing).join() };
+    return await runTests(tiers, { ...env, ...selection });
   });
+  return { outcomes: [built, ...checks, ...outcomes], lacks };
 }
 
-/** @param {boolean} withChecks @returns {Promise<readonly [Outcome, ...Outcome[]]>} the first is the build */
-async function compile(withChecks) {
+/** @param {boolean} whole all tiers run @returns {Promise<readonly [Outcome, ...Outcome[]]>} the first is the build */
+async function compile(whole) {
   // Otherwise files that were removed from src/ would stay in dist/ and in the package.
-  await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
+  if (whole) await rm(path.join(ROOT, 'dist'), { recursive: true, force: true });
   const built = await step('build', ['run', 'build']);
-  if (!withChecks) return [built];
+  if (!whole) return [built];
   return [
     built,
     await step('types', ['run', 'typecheck']),
@@ -125,8 +125,7 @@ async function step(title, args) {
 
 /**
  * Checks and prints what the machine offers, and calls `use` while the Docker Engine runs, if there is one.
- * @template T
- * @param {readonly CapabilityName[]} wanted @param {(lacks: Lacks, env: Env) => Promise<T>} use
+ * @param {readonly CapabilityName[]} wanted @param {(lacks: Lacks, env: Env) => Promise<readonly Outcome[]>} use
  */
 async function withMachine(wanted, use) {
   heading(`this machine: ${process.platform} ${process.arch}, Node ${process.versions.node}`);
@@ -136,22 +135,30 @@ async function withMachine(wanted, use) {
     const lack = await lackOf(CAPABILITIES[name]);
     if (lack !== null) lacks[name] = lack;
   }
+  /** @type {Outcome[]} */
+  const outcomes = [];
+  let used = false;
   /** @param {Env} env */
   const proceed = async (env) => {
     for (const name of wanted) {
       print(`${lacks[name] === undefined ? 'yes' : 'NO '}  ${name.padEnd(10)}  ${CAPABILITIES[name].offers}`);
       if (lacks[name] !== undefined) print(`${' '.repeat(17)}${lacks[name]}`);
     }
-    return await use(lacks, env);
+    used = true;
+    outcomes.push(...(await use(lacks, env)));
   };
-  if (!wanted.includes('docker')) return await proceed({});
   try {
-    return await withEngine(proceed, print);
+    if (wanted.includes('docker')) await withEngine(proceed, print);
   } catch (error) {
-    if (!(error instanceof EngineMissing)) throw error;
-    lacks.docker = error.message;
-    return await proceed({});
+    if (error instanceof EngineMissing) lacks.docker = error.message;
+    else {
+      print(String(error));
+      outcomes.push(outcomeOf('the Docker Engine, its images and their cleanup', 1));
+      if (!used) lacks.docker = 'The engine failed; see the section "this machine".';
+    }
   }
+  if (!used) await proceed({});
+  return { outcomes, lacks };
 }
 
 /** @param {readonly import('./suite/tiers.mjs').Tier[]} tiers @param {Env} env @returns {Promise<readonly Outcome[]>} */

@@ -24,6 +24,9 @@ jobs:
       volumes:
         - /var/lib/quorate-docker
         - /var/tmp
+    env:
+      # GitHub shares the runner's engine with the container. Its ports and mounts would be outside of the container.
+      DOCKER_HOST: unix:///run/no-engine.sock
     steps:
       - uses: actions/checkout@v4
       - run: npm ci

@@ -112,7 +112,7 @@ export class Hunter {
 }
 
 /**
- * The file is not run without the bug here, because its own tier does that.
+ * The file's own tier runs the first seed without the bug. A later seed is run without it here.
  * @param {Bug} bug @param {string} file @param {readonly number[]} seeds @returns {Promise<Result>}
  */
 async function runTests(bug, file, seeds) {
@@ -132,27 +132,29 @@ async function runTests(bug, file, seeds) {
     ) {
       return { type: 'missed', why: `"${failed.fullName}" timed out, which a slow machine can also cause` };
     }
+    if (index > 0 && !(await reportOf(null, file, seed)).success)
+      throw new Error(`${file} also fails without ${bug.name}, with QUORATE_SEED=${seed}`);
     return { type: 'found', by: file, what: failed.fullName, seed, tries: index + 1 };
   }
   return { type: 'missed', why: `${file} passes` };
 }
 
 /**
- * @param {Bug} bug @param {string} file @param {number} seed
+ * @param {Bug | null} bug @param {string} file @param {number} seed
  * @returns {Promise<import('vitest/reporters').JsonTestResults>}
  */
 async function reportOf(bug, file, seed) {
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-hunt-'));
   const report = path.join(folder, 'report.json');
   const args = [VITEST, 'run', `--config=${CONFIG}`, '--reporter=json', `--outputFile=${report}`, file];
-  const env = { ...process.env, QUORATE_PLANTED: bug.name, QUORATE_SEED: `${seed}` };
+  const env = { ...process.env, QUORATE_PLANTED: bug?.name ?? '', QUORATE_SEED: `${seed}` };
   try {
     /** @type {Error | null} */
     const cause = await new Promise((resolve) => {
       execFile(process.execPath, args, { cwd: ROOT, env, timeout: TEST_FILE_MS_MAX }, resolve);
     });
     const text = await readFile(report, 'utf8').catch(() => {
-      throw new Error(`vitest wrote no report for ${file} with ${bug.name}`, { cause });
+      throw new Error(`vitest wrote no report for ${file} with ${bug?.name ?? 'no bug'}`, { cause });
     });
     return JSON.parse(text);
   } finally {

@@ -1,5 +1,5 @@
 /**
- * Runs test files against the source with the bug that QUORATE_PLANTED names. The bug is planted while vitest loads
+ * Runs test files against the source with the bug that QUORATE_PLANTED names, if any. The bug is planted while vitest loads
  * the files. Used by hunter.mjs.
  */
 import path from 'node:path';
@@ -11,7 +11,8 @@ import { bugNamed } from '../../test/planted/bugs.mjs';
 import { plainExports } from '../../test/support/plain-exports.ts';
 import { editedSources, ROOT } from './edits.mjs';
 
-const sources = editedSources(editsOf(bugNamed(process.env['QUORATE_PLANTED'] ?? '')));
+const planted = process.env['QUORATE_PLANTED'] ?? '';
+const sources = editedSources(planted === '' ? [] : editsOf(bugNamed(planted)));
 
 export default defineConfig({
   root: ROOT,

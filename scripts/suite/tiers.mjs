@@ -35,7 +35,7 @@ export const TIERS = [
   { name: 'etcd', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['etcd'] },
   { name: 'compatibility', timeoutMs: 90 * SECOND, group: 2, parallel: true },
   { name: 'dashboard', timeoutMs: 90 * SECOND, group: 2, parallel: true, needs: ['chromium'] },
-  { name: 'programs', timeoutMs: 600 * SECOND, group: 2, parallel: true, needs: ['etcd', 'go'] },
+  { name: 'programs', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['etcd', 'go'] },
   {
     name: 'faults',
     timeoutMs: 90 * SECOND,
@@ -44,7 +44,7 @@ export const TIERS = [
     needs: ['linux', 'cc', 'mount', 'power-cuts'],
   },
   { name: 'audit', timeoutMs: 600 * SECOND, group: 3, parallel: false, needs: ['linux'] },
-  { name: 'containers', timeoutMs: 90 * SECOND, group: 4, parallel: false, needs: ['docker', 'linux', 'cc'] },
+  { name: 'containers', timeoutMs: 90 * SECOND, group: 4, parallel: false, needs: ['docker', 'cc'] },
   {
     name: 'deploy',
     timeoutMs: 120 * SECOND,

@@ -30,9 +30,7 @@ async function keptAlive(cluster: Cluster, ttlMs: number, ...flags: readonly str
   return { id, command, [Symbol.asyncDispose]: () => command[Symbol.asyncDispose]() };
 }
 
-test('keep-alive keeps a lease for many times its TTL until Ctrl-C, which is not a failure', {
-  tags: ['long'],
-}, async () => {
+test('keep-alive keeps a lease for many times its TTL until Ctrl-C, which is not a failure', async () => {
   await using cluster = await startCluster({ nodes: 1 });
   const db = await cluster.connect();
   await using kept = await keptAlive(cluster, TTL_MS);

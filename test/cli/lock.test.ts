@@ -68,7 +68,9 @@ test('a command is ended when all keys are deleted, because another client may t
   });
 });
 
-test('without the lock in time nothing runs, and a command that cannot be started causes an error', async () => {
+test('without the lock in time nothing runs, and a command that cannot be started causes an error', {
+  tags: ['long'],
+}, async () => {
   await withCluster(async (db, at) => {
     const lock = await db.lock('jobs');
     const late = await quorate(['lock', 'jobs', '--timeout', '2s', ...at, ...node(SAYS_WHAT_IT_IS)]);
@@ -112,7 +114,9 @@ test('the output shows which process has the lock and which ones wait for it', a
   });
 });
 
-test('without a cluster the command waits for the given time, and prints the reason once', async () => {
+test('without a cluster the command waits for the given time, and prints the reason once', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await planCluster({ nodes: 1 });
   const at = ['--endpoints', cluster.endpoints];
   await using patient = new Running(['lock', 'jobs', ...at, ...node(SAYS_WHAT_IT_IS)]);

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 
-import { startCluster } from '../support/cluster.ts';
+import { NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 import { PutLoad } from '../support/put-load.ts';
 import { quorate } from './cli-process.ts';
 import { testOverTrials } from '../support/trials.ts';
@@ -9,7 +9,7 @@ testOverTrials(
   'transfer moves the leadership back and forth under load, and no call fails',
   {},
   async (bound) => {
-    await using cluster = await startCluster();
+    await using cluster = await startCluster({ args: NO_SPONTANEOUS_ELECTION });
     const { endpoints } = cluster;
     const db = await cluster.connect();
     const load = new PutLoad(db);
@@ -26,8 +26,7 @@ testOverTrials(
       ]);
       expect({ code, err }).toEqual({ code: 0, err: '' });
       expect(JSON.parse(out)).toMatchObject({ leader: to, leaderlessMs: expect.any(Number) });
-      const { id } = await cluster.leader();
-      bound(() => expect(id).toBe(to));
+      expect((await cluster.leader()).id).toBe(to);
       bound(() => expect(load.acknowledged.size).toBeGreaterThan(before));
     }
     await load.stop();

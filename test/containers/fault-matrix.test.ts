@@ -20,6 +20,9 @@ for (const scenario of scenarios.filter(
   ({ row, secondsMax }) => SAMPLE.has(row) && secondsMax === undefined,
 )) {
   testScenario(scenario, startInContainers, {
-    tags: SHORT.has(scenario.row) ? [] : ['long'],
+    tags: [
+      ...(SHORT.has(scenario.row) ? [] : ['long']),
+      ...(scenario.needs.includes('powerCut') ? ['cc'] : []),
+    ],
   });
 }

@@ -30,7 +30,7 @@ async function watching(session: ClientHttp2Session, headers = {}): Promise<Clie
   return stream;
 }
 
-test('a watch ends when the access token of its client is revoked', async () => {
+test('a watch ends when the access token of its client is revoked', { tags: ['etcd'] }, async () => {
   await using cluster = await planCluster({ nodes: 1, tls: true });
   const [node = expect.unreachable('one node')] = cluster.nodes;
   const tokens = path.join(cluster.backend.folder, 'access-tokens');

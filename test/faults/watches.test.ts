@@ -41,9 +41,7 @@ test('a node that installs a snapshot sends its watches the changes that it cont
   expectTruth(await snapshotInstalled(cluster));
 });
 
-test('of a thousand watches on one node, each receives only its own events, once', {
-  tags: ['linux'],
-}, async () => {
+test('of a thousand watches on one node, each receives only its own events, once', async () => {
   await using cluster = await startCluster();
   expectTruth(await crowded(cluster, 10, 100));
 });

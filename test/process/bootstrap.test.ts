@@ -14,7 +14,9 @@ import {
   type LocalNode,
 } from '../support/cluster.ts';
 
-test('a wiped node does not vote before it has caught up, whatever its role was', async () => {
+test('a wiped node does not vote before it has caught up, whatever its role was', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   const db = await written(cluster);
   const [wiped, other] = await cluster.followers();

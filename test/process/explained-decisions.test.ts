@@ -1,10 +1,7 @@
 /** Tests that with `--log-level debug` the logs contain the reasons for elections and for the routing of writes. */
 import { expect, test } from 'vitest';
 
-import { type LocalNode, startCluster } from '../support/cluster.ts';
-
-/** A killed leader is noticed by its closed connections, so the test does not wait for this timeout. */
-const NO_SPONTANEOUS_ELECTION = ['--election-timeout-min-ms', '3000', '--election-timeout-max-ms', '6000'];
+import { type LocalNode, NO_SPONTANEOUS_ELECTION, startCluster } from '../support/cluster.ts';
 
 test('after the leader was killed, the logs contain the reason of the election and of each vote', async () => {
   await using cluster = await startCluster({ args: ['--log-level', 'debug', ...NO_SPONTANEOUS_ELECTION] });

@@ -31,3 +31,14 @@ export function clusterOfTest<B extends Backend>(backend: B): Cluster<B> {
   });
   return cluster;
 }
+
+/**
+ * Arguments for a test that relies on who leads: a stall of the machine then causes no election. A killed leader is
+ * still replaced at once, because its connections close.
+ */
+export const NO_SPONTANEOUS_ELECTION = [
+  '--election-timeout-min-ms',
+  '3000',
+  '--election-timeout-max-ms',
+  '6000',
+];

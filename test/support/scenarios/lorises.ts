@@ -55,7 +55,7 @@ export const lorises: Scenario = {
       ),
     );
     const staysMs = await Promise.all(stays);
-    stage.prove('slow connections were open', () => staysMs.length > 0);
+    stage.prove('slow connections were open', () => Math.max(...staysMs) > E_MS);
     stage.measureMs('the longest stay', Math.max(...staysMs), { atMost: GONE_MS });
     stage.measureMs('longest gap', stage.gapSince(sinceMs), { atMost: E_MS });
     stage.measure('leader changes', stage.trace.termsLedAfter(sinceMs), { atMost: 0 });

@@ -69,11 +69,11 @@ export function exactlyOnce(increments: number): Scenario {
       stage.prove('replies were lost', () => thief.taken >= increments / 10);
       stage.prove('leaders were killed', () => kills > 0);
       stage.measure('increments', account.applied, { atLeast: increments });
-      stage.measure('left unknown', account.unknown, { atMost: 0 });
+      stage.require('left unknown', account.unknown, { atMost: 0 });
       stage.measure('replies lost', thief.taken);
       stage.require('counter', await counterOf(stage), {
         atLeast: account.applied,
-        atMost: account.applied + account.unknown,
+        atMost: account.applied,
       });
     },
   };
