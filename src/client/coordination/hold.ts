@@ -73,11 +73,16 @@ export class Hold implements AsyncDisposable {
   /**
    * A signal that aborts, with a QuorateError as its reason, when this program may have lost the lock. That happens
    * when the holder's key is deleted, or when the lease was not renewed within its time to live. The time to live is
-   * counted on this program's clock, from when the last successful renewal was sent. The signal does not abort after
+   * counted on both clocks of this machine, from when the last successful renewal was sent. The signal does not abort after
    * `release`.
    */
   get lost(): AbortSignal {
     return this.#lease.lost;
+  }
+
+  /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lock is lost or released. */
+  get remainingMs(): number {
+    return this.#lease.remainingMs;
   }
 
   /**

@@ -3,10 +3,12 @@ import { TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timing.ts';
 import type { CallOptions } from '../arguments/options.ts';
 
+/** A reading of both clocks. The monotonic one stands still while the machine sleeps, and the other can be set back. */
+export type Instant = readonly [monotonicMs: number, wallMs: number];
+
 /** The client functions that a `Lease` needs. */
 export interface LeaseHolder {
-  /** Returns the time of a monotonic clock, in milliseconds. */
-  now(): number;
+  now(): Instant;
   schedule(delayMs: number, run: () => void): () => void;
   renew(lease: bigint, options: { readonly timeoutMs: number }): Promise<unknown>;
   revoke(lease: bigint, options: CallOptions): Promise<number>;
@@ -17,8 +19,8 @@ export interface LeaseHolder {
 export interface Granted {
   readonly id: bigint;
   readonly ttlMs: number;
-  /** When the grant request was sent, in monotonic milliseconds. */
-  readonly askedAt: number;
+  /** When the grant request was sent. */
+  readonly askedAt: Instant;
 }
 
 /** A failed renewal is retried after the time to live divided by this number. */
@@ -28,14 +30,16 @@ const AGAIN_PER_TTL = 10;
  * A lease that the SDK renews three times per time to live, until the lease is revoked or lost.
  *
  * The cluster keeps the lease for at least `ttlMs` after the last successful renewal was sent. When that time has
- * passed on this program's clock, the `lost` signal aborts, although the cluster may keep the lease a little longer.
+ * passed on either clock of this machine, the `lost` signal aborts, although the cluster may keep the lease a little
+ * longer.
  */
 export class Lease implements AsyncDisposable {
   readonly id: bigint;
   readonly ttlMs: number;
   readonly #holder: LeaseHolder;
   readonly #lost = new AbortController();
-  #livesUntil: number;
+  /** When the last successful grant or renewal was sent. */
+  #askedAt: Instant;
   #cancelTimer: () => void = () => {};
   /** The error of the last renewal, if it failed. */
   #failure: QuorateError | null = null;
@@ -46,8 +50,15 @@ export class Lease implements AsyncDisposable {
     this.id = id;
     this.ttlMs = ttlMs;
     this.#holder = holder;
-    this.#livesUntil = askedAt + ttlMs;
-    this.#renewAgain(askedAt);
+    this.#askedAt = askedAt;
+    this.#renewAgain();
+  }
+
+  /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lease is lost or revoked. */
+  get remainingMs(): number {
+    const [monotonicMs, wallMs] = this.#holder.now();
+    const passedMs = Math.max(monotonicMs - this.#askedAt[0], wallMs - this.#askedAt[1]);
+    return this.#ended ? 0 : Math.max(0, this.ttlMs - passedMs);
   }
 
   /**
@@ -57,7 +68,7 @@ export class Lease implements AsyncDisposable {
   get lost(): AbortSignal {
     // Check for expiry now instead of relying on the timer. After a pause of the process, the program may read this
     // signal before the overdue timer fires.
-    if (this.#holder.now() >= this.#livesUntil) this.abandon(notRenewed(this.id, this.#failure));
+    if (this.remainingMs === 0) this.abandon(notRenewed(this.id, this.#failure));
     return this.#lost.signal;
   }
 
@@ -102,30 +113,29 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Schedules the next renewal. The interval starts at `askedAt`, when the previous grant or renewal request was sent,
-   * so that a slow answer does not postpone the renewal.
+   * Schedules the next renewal. The interval starts when the previous grant or renewal request was sent, so that a slow
+   * answer does not postpone the renewal.
    */
-  #renewAgain(askedAt: number): void {
-    this.#renewIn(askedAt + this.ttlMs / RENEWALS_PER_TTL - this.#holder.now());
+  #renewAgain(): void {
+    this.#renewIn(this.remainingMs - this.ttlMs + this.ttlMs / RENEWALS_PER_TTL);
   }
 
   #renewIn(delayMs: number): void {
-    const leftMs = this.#livesUntil - this.#holder.now();
     this.#cancelTimer = this.#holder.schedule(
-      Math.max(1, Math.min(delayMs, leftMs)),
+      Math.max(1, Math.min(delayMs, this.remainingMs)),
       () => void this.#renew(),
     );
   }
 
   async #renew(): Promise<void> {
     const askedAt = this.#holder.now();
+    const timeoutMs = Math.min(this.remainingMs, TIMEOUT_MS_MAX);
     if (this.lost.aborted) return;
-    const timeoutMs = Math.min(this.#livesUntil - askedAt, TIMEOUT_MS_MAX);
     try {
       await this.#holder.renew(this.id, { timeoutMs });
-      this.#livesUntil = askedAt + this.ttlMs;
+      this.#askedAt = askedAt;
       this.#failure = null;
-      if (!this.#ended) this.#renewAgain(askedAt);
+      if (!this.#ended) this.#renewAgain();
     } catch (error) {
       this.#failed(error);
     }
@@ -137,7 +147,7 @@ export class Lease implements AsyncDisposable {
       ? error
       : new QuorateError('INTERNAL', String(error), { cause: error });
     if (told.code === 'LEASE_NOT_FOUND') return this.abandon(told);
-    if (!told.retryable || this.#holder.now() >= this.#livesUntil) {
+    if (!told.retryable || this.remainingMs === 0) {
       return this.abandon(notRenewed(this.id, told));
     }
     this.#failure = told;

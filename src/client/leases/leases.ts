@@ -6,7 +6,7 @@ import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { FAREWELL, type Calls } from '../requests/calls.ts';
 import { checkNames, int64, leaseId, wholeNumber } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
-import { Lease } from './lease.ts';
+import { type Instant, Lease } from './lease.ts';
 import { loggable } from '../arguments/loggable.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import { answerOf, replyOf } from '../requests/replies.ts';
@@ -36,10 +36,13 @@ export interface LeaseDetails extends LeaseState {
 }
 
 const NO_OPTIONS = {};
+/** Timers stand still while the machine sleeps. So `lost` aborts this long after the machine has woken, at the latest. */
+const CHECK_EVERY_MS = 250;
 
 export class Leases {
   readonly #calls: Calls;
   readonly #kept = new Set<Lease>();
+  #cancelCheck: (() => void) | undefined;
   /** Set when the client starts to close, and resolves when its leases are revoked. While set, `keep` throws CLOSED. */
   #ended: Promise<void> | null = null;
   /**
@@ -88,7 +91,9 @@ export class Leases {
   }
 
   async #grantedOnce(options: GrantOptions): Promise<Lease> {
-    const askedAt = this.#calls.driver.now();
+    const { driver } = this.#calls;
+    const now = (): Instant => [driver.now(), driver.wallNow()];
+    const askedAt = now();
     const { id } = await this.grant(options).catch((error: unknown) => {
       // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
       // fails too, the lease expires by itself.
@@ -98,15 +103,27 @@ export class Leases {
     const lease = new Lease(
       { id, ttlMs: options.ttlMs, askedAt },
       {
-        now: () => this.#calls.driver.now(),
-        schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
+        now,
+        schedule: (delayMs, run) => driver.schedule(delayMs, run),
         renew: (...call) => this.renew(...call),
         revoke: (...call) => this.#awaited(this.revoke(...call)),
-        ended: (ended) => this.#kept.delete(ended),
+        ended: (ended) => {
+          this.#kept.delete(ended);
+          if (this.#kept.size === 0) this.#cancelCheck?.();
+        },
       },
     );
     this.#kept.add(lease);
+    if (this.#kept.size === 1) this.#checkSoon();
     return lease;
+  }
+
+  /** Reads the `lost` signal of each lease, which aborts it if its time is over. One timer serves all leases. */
+  #checkSoon(): void {
+    this.#cancelCheck = this.#calls.driver.schedule(CHECK_EVERY_MS, () => {
+      this.#checkSoon();
+      for (const lease of this.#kept) void lease.lost;
+    });
   }
 
   /** Looks up whether a grant that failed with `error` was applied after all, and if so revokes its lease. */

@@ -76,6 +76,11 @@ export class Driver {
     return this.#platform.now();
   }
 
+  /** Returns the time of day, in milliseconds. */
+  wallNow(): number {
+    return this.#platform.wallNow();
+  }
+
   /** Returns a uniformly distributed random number in [0, 1). */
   random(): number {
     return this.#platform.random();

@@ -12,6 +12,8 @@ export interface Platform {
   readonly endOfTurn: (run: () => void) => void;
   /** Returns the time of a monotonic clock, in milliseconds. */
   readonly now: () => number;
+  /** Returns the time of day, in milliseconds. It can jump, but unlike `now` it advances while the machine sleeps. */
+  readonly wallNow: () => number;
   /** Calls `run` once, after about `delayMs` (at most 2^31 - 1). The returned function cancels the timer. */
   readonly schedule: (delayMs: number, run: () => void) => () => void;
   /** Returns a uniformly distributed random number in [0, 1). */
@@ -114,9 +116,10 @@ export function platformWith<Timer>({
   performance,
   setTimeout,
   clearTimeout,
-}: Timers<Timer>): Pick<Platform, 'now' | 'random' | 'schedule' | 'who'> {
+}: Timers<Timer>): Pick<Platform, 'now' | 'wallNow' | 'random' | 'schedule' | 'who'> {
   return {
     now: () => performance.now(),
+    wallNow: Date.now,
     // Use a cryptographically secure source, because session ids derive from these numbers and must not be guessable.
     random: () => (crypto.getRandomValues(new Uint32Array(1))[0] ?? 0) / 2 ** 32,
     schedule: (delayMs, run) => {

@@ -10,6 +10,8 @@ const GONE = new QuorateError('LEASE_NOT_FOUND', 'it is gone');
 /** A manual clock, and a cluster whose answers come from the test. */
 class Cluster {
   time = 0;
+  /** How far the time of day is ahead of the monotonic clock. */
+  wallAheadMs = 0;
   renewals: number[] = [];
   revoked = 0;
   ended = 0;
@@ -20,9 +22,9 @@ class Cluster {
 
   hold(ttlMs: number, askedAt = 0): Lease {
     return new Lease(
-      { id: 5n, ttlMs, askedAt },
+      { id: 5n, ttlMs, askedAt: [askedAt, askedAt] },
       {
-        now: () => this.time,
+        now: () => [this.time, this.time + this.wallAheadMs],
         schedule: (delayMs, run) => {
           const timer = { at: this.time + delayMs, run };
           this.#timer = timer;
@@ -153,4 +155,23 @@ test('the TTL of a lease can be longer than the maximum timeout of a request', a
   const lease = cluster.hold(3 * 2 ** 31);
   await cluster.pass(2 ** 31);
   expect([cluster.renewals, lease.lost.aborted]).toEqual([[2 ** 31], false]);
+});
+
+test('the time that the machine sleeps counts, although its monotonic clock stands still', async () => {
+  const cluster = new Cluster();
+  const lease = cluster.hold(3_000);
+  await cluster.pass(1_500);
+  cluster.wallAheadMs += 2_000;
+  expect([lease.remainingMs, lease.lost.aborted]).toEqual([500, false]);
+  cluster.wallAheadMs += 500;
+  expect([lease.remainingMs, lease.lost.aborted]).toEqual([0, true]);
+});
+
+test('a time of day that is set back does not prolong a lease', async () => {
+  const cluster = new Cluster();
+  cluster.word = NO_QUORUM;
+  const lease = cluster.hold(3_000);
+  cluster.wallAheadMs = -60_000;
+  await cluster.pass(3_000);
+  expect(lease.lost.aborted).toBe(true);
 });

@@ -176,6 +176,20 @@ test('a lease whose grant is answered after its TTL has passed is revoked and gr
   expect([lease.lost.aborted, done]).toEqual([false, ['leaseGrant', 'leaseRevoke', 'leaseGrant']]);
 });
 
+test('after the machine has slept, a listener hears that the lease is lost without waiting for a renewal', async () => {
+  await using store = await StoreNode.start();
+  let sleptMs = 0;
+  const platform = { ...nodePlatform, wallNow: () => Date.now() + sleptMs };
+  await using db = await connectOn(platform, store.node.url, {});
+  // The first renewal is due long after the timeout of this test.
+  const { lost } = await db.lease({ ttlMs: 600_000 });
+  sleptMs = 600_000;
+  await new Promise((resolve) => {
+    lost.addEventListener('abort', resolve);
+  });
+  expect(lost.reason).toMatchObject({ code: 'TIMEOUT' });
+});
+
 test('a lease that was being granted when the client was closed ends too', async () => {
   await using store = await StoreNode.start();
   const db = await connect(store.node.url);

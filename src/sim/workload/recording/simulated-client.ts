@@ -85,6 +85,7 @@ function simulatedPlatform(
 ): Platform {
   return {
     now: () => kernel.now(),
+    wallNow: () => kernel.now(),
     random: () => random.uint32() / 2 ** 32,
     who: () => machine.host,
     schedule: (delayMs, run) => kernel.schedule(delayMs, () => machine.run(run)),
