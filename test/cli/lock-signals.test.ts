@@ -8,9 +8,12 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
+import { Cluster as AnyCluster } from '../../scripts/harness/cluster.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 import { startCluster, type Cluster, type Database } from '../support/cluster.ts';
-import { MAIN, Running } from './cli-process.ts';
+import { CLIENTS } from '../support/faults/peer-network.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
+import { MAIN, quorate, Running } from './cli-process.ts';
 
 const TERMINAL = fileURLToPath(new URL('terminal.mjs', import.meta.url));
 const CTRL_C = '\u0003';
@@ -93,6 +96,49 @@ test('when a lock is lost, all processes of the command are ended, whether or no
   });
 });
 
+const SIGNAL_IGNORED = `${hears('SIGTERM')} process.on('SIGHUP', () => {});`;
+
+/** Starts a second holder, whose command prints whether the process still runs. Returns what it has printed. */
+async function seenByNextHolder(lock: readonly string[], pid: string | undefined): Promise<string> {
+  const look = `grep -qs '^State:.[^Z]' /proc/${pid}/status && echo running || echo ended`;
+  return (await quorate([...lock, '--', 'sh', '-c', look])).out;
+}
+
+test.each([
+  ['without a terminal', MAIN],
+  ['in a terminal', TERMINAL],
+])('%s, the command of a paused holder has ended before the next holder runs', async (_, program) => {
+  await withCluster(async (__, ___, lock) => {
+    await using first = new Running([...lock, '--ttl', '3s', ...behindShell(SIGNAL_IGNORED)], {}, program);
+    const [, pid, shell] = await first.prints(/pid (\d+) of (\d+)/u);
+    const holder = await parentOf(shell);
+    process.kill(holder, 'SIGSTOP');
+    const seen = await seenByNextHolder(lock, pid);
+    process.kill(holder, 'SIGCONT');
+    expect(seen).toBe('ended\n');
+    // `script`, which provides the terminal, stops itself together with its child.
+    if (program === MAIN) expect(await first.ended).toMatchObject({ code: 8 });
+  });
+});
+
+test('the command of a holder that is cut off has ended before the next holder runs', async () => {
+  await using cluster = await AnyCluster.start(withFaults({ nodes: 1 }));
+  const node = await cluster.leader();
+  const through = ['lock', 'jobs', '--endpoints', cluster.endpoints, '--ttl', '3s'];
+  await using first = new Running([...through, ...behindShell(SIGNAL_IGNORED)]);
+  const [, pid] = await first.prints(/pid (\d+)/u);
+  await cluster.halfOpen({ one: node, other: { ...node, id: CLIENTS } });
+  const pastTheProxy = ['lock', 'jobs', '--endpoints', node.addresses.client];
+  expect(await seenByNextHolder(pastTheProxy, pid)).toBe('ended\n');
+  expect(await first.ended).toMatchObject({ code: 8, out: expect.stringContaining('got SIGTERM') });
+});
+
+test('a command runs for many times the time to live while the lease is renewed', async () => {
+  await withCluster(async (_, __, lock) => {
+    expect(await quorate([...lock, '--ttl', '3s', '--', 'sleep', '7'])).toMatchObject({ code: 0, err: '' });
+  });
+});
+
 test('if the holder is killed, all processes of its command end too', async () => {
   await withCluster(async (_, __, lock) => {
     await using command = new Running([...lock, ...behindShell(hears('SIGTERM'))]);
@@ -145,8 +191,8 @@ test('in a terminal too, all processes of the command end before the lock is fre
   await withCluster(async (_, db, lock) => {
     await using command = new Running([...lock, ...behindShell(hears('SIGTERM'))], {}, TERMINAL);
     await command.prints(/pid/u);
-    const quorate = await parentOf(/pid \d+ of (\d+)/u.exec(command.out)?.[1]);
-    await holdsUntilTheLastHasEnded(command, db, () => void process.kill(quorate, 'SIGTERM'));
+    const holder = await parentOf(/pid \d+ of (\d+)/u.exec(command.out)?.[1]);
+    await holdsUntilTheLastHasEnded(command, db, () => void process.kill(holder, 'SIGTERM'));
   });
 });
 

@@ -42,7 +42,7 @@ export function addHolding(parent: Command, io: Io, ends: (code: number) => void
       .addOption(
         flag(
           '--ttl <TIME>',
-          'time after which the lock is released if this machine fails; default 10s',
+          'time after which the lock is released if this machine fails; default 20s',
           lifetime,
         ),
       )
@@ -82,8 +82,9 @@ function variables(kind: 'LOCK' | 'ELECTION'): string {
 const ENDS =
   'Stop signals are forwarded to the command and its child processes. Once all these processes have exited, quorate ' +
   "releases the lock and exits with the command's exit code (128 + N if signal N ended the command). If the lease " +
-  'is not renewed in time, the lock is lost: quorate sends the processes SIGTERM, then SIGKILL after 5 s, and exits ' +
-  'with code 8.';
+  'is not renewed, the processes get SIGTERM after 2/3 of --ttl and SIGKILL after 9/10, so they have ended before ' +
+  'another machine can get the lock. If the lock is revoked, they get SIGTERM at once and SIGKILL within 5 s. In both ' +
+  'cases quorate exits with code 8.';
 
 const TERMINALS = `
 Which processes quorate signals and waits for depends on the system:

@@ -10,7 +10,7 @@ import type { ProcessGroup } from './process-group.ts';
 import { Watchdog } from './watchdog.ts';
 
 /**
- * Grace period before the command's processes get SIGKILL. It starts when the lock is lost. It also starts when the
+ * Grace period before the command's processes get SIGKILL. It starts when the lock is revoked. It also starts when the
  * command exits after a stop signal but leaves child processes running.
  */
 const KILL_AFTER_MS = 5_000;
@@ -83,10 +83,15 @@ export class HeldCommand implements Disposable {
     if (this.#hasExited) this.#killSoon();
   }
 
-  /** Sends SIGTERM to all processes, and SIGKILL after `KILL_AFTER_MS`. Called when the lock is lost. */
+  /** Sends SIGTERM to all processes, and SIGKILL after `KILL_AFTER_MS`. Called when the lock is revoked. */
   end(): void {
     this.signalAll('SIGTERM');
     this.#killSoon();
+  }
+
+  /** Makes the watchdog kill all processes after this time, even if this process is paused. Replaces the time before. */
+  killIn(delayMs: number): void {
+    this.#watchdog.killIn(delayMs);
   }
 
   /** Resolves with the command's exit code when all of its processes have ended. */

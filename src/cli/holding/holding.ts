@@ -10,8 +10,8 @@ import type { Db, Hold } from '../../client/index.ts';
 import { DEFAULT_ENDPOINTS, QuorateError } from '../../server/cli-exports.ts';
 import { advisedHere, toQuorateError, withHint } from '../terminal/failure.ts';
 import { applyVariables } from '../command/flags.ts';
+import { Deadline } from './deadline.ts';
 import { startCommand } from './held-command.ts';
-import type { HeldCommand } from './held-command.ts';
 import { Signals } from './signals.ts';
 import { WaitingNotice } from './waiting.ts';
 import type { Io } from '../terminal/io.ts';
@@ -32,10 +32,13 @@ interface Wanted {
   readonly line: readonly string[];
 }
 
+/** The command survives an outage of a third of this, and has about 5 s to exit after SIGTERM (deadline.ts). */
+const TTL_MS = 20_000;
+
 /** Returns the exit code of the command. */
 export async function runHolding(command: Command, io: Io, wanted: Wanted): Promise<number> {
   applyVariables(command, io.env);
-  const flags = command.opts<Flags>();
+  const flags = { ttl: TTL_MS, ...command.opts<Flags>() };
   const reach = { ...flags, endpoints: flags.endpoints ?? DEFAULT_ENDPOINTS };
   const hasTerminal = io.stdin.isTTY === true;
   using signals = new Signals(hasTerminal);
@@ -57,7 +60,11 @@ export async function runHolding(command: Command, io: Io, wanted: Wanted): Prom
       QUORATE_FENCE: ticketText(held.line, held.token),
     };
     using running = await startCommand(wanted.line, env, hasTerminal);
-    return await ended(running, held, signals);
+    using deadline = new Deadline(held, flags.ttl, running);
+    signals.relayTo(running);
+    const code = await running.ended();
+    if (deadline.hasPassed) throw lockLost(held.lost);
+    return code;
   } catch (error) {
     if (!signals.interrupt.aborted) throw advisedHere(error);
     throw new QuorateError('ABORTED', 'interrupted', { outcome: 'not-applied', cause: error });
@@ -91,21 +98,7 @@ async function hold(
   }
 }
 
-async function ended(command: HeldCommand, { lost }: Hold, signals: Signals): Promise<number> {
-  const end = (): void => command.end();
-  lost.addEventListener('abort', end, { once: true });
-  if (lost.aborted) end();
-  signals.relayTo(command);
-  const code = await command.ended();
-  lost.removeEventListener('abort', end);
-  if (lost.aborted) throw whileHeld(lost.reason);
-  return code;
-}
-
-function whileHeld(reason: unknown): QuorateError {
-  const { message } = toQuorateError(reason);
-  return new QuorateError(
-    'LOCK_LOST',
-    `the command was ended, because another program may hold the lock now: ${message}`,
-  );
+function lockLost({ aborted, reason }: AbortSignal): QuorateError {
+  const why = aborted ? toQuorateError(reason).message : 'its lease was not renewed within two thirds of --ttl';
+  return new QuorateError('LOCK_LOST', `the command was ended, because another program may get the lock: ${why}`);
 }

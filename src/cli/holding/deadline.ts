@@ -1,0 +1,79 @@
+/**
+ * Ends a command before its lease can end. The times count from when the last successful renewal was sent:
+ *
+ *   1/3 of the time to live    the SDK sends the next renewal
+ *   2/3                        SIGTERM
+ *   9/10                       SIGKILL, also from the watchdog, in case this process is paused
+ *   1                          the cluster may give the lock to another program
+ */
+import { type Hold, QuorateError } from '../../client/index.ts';
+import type { HeldCommand } from './held-command.ts';
+
+/** The shares of the time to live that remain at SIGTERM and at SIGKILL. */
+const LEFT_AT_TERM = 1 / 3;
+const LEFT_AT_KILL = 1 / 10;
+/** The SDK does not announce renewals, and timers stand still while the machine sleeps, so the lease is polled. */
+const POLL_MS_MAX = 250;
+const POLLS_PER_TTL = 30;
+
+export class Deadline implements Disposable {
+  readonly #hold: Hold;
+  readonly #ttlMs: number;
+  readonly #command: HeldCommand;
+  #timer: NodeJS.Timeout | undefined;
+  /** The time of SIGKILL that the watchdog knows, on the clock of `performance.now`. */
+  #killAtMs = Number.POSITIVE_INFINITY;
+  #isEnding = false;
+  readonly #check = (): void => {
+    clearTimeout(this.#timer);
+    const { remainingMs, lost } = this.#hold;
+    const pollMs = Math.min(POLL_MS_MAX, this.#ttlMs / POLLS_PER_TTL);
+    if (isRevoked(lost)) return this.#endRevoked();
+    const killInMs = remainingMs - this.#ttlMs * LEFT_AT_KILL;
+    if (killInMs <= 0 || performance.now() >= this.#killAtMs) {
+      this.#isEnding = true;
+      return this.#command.signalAll('SIGKILL');
+    }
+    if (!this.#isEnding) {
+      // Only a renewal moves the time by more than the noise of the clocks.
+      if (Math.abs(performance.now() + killInMs - this.#killAtMs) > pollMs) this.#killIn(killInMs);
+      this.#isEnding = remainingMs <= this.#ttlMs * LEFT_AT_TERM;
+      if (this.#isEnding) this.#command.signalAll('SIGTERM');
+    }
+    this.#timer = setTimeout(this.#check, Math.min(pollMs, killInMs));
+  };
+
+  constructor(hold: Hold, ttlMs: number, command: HeldCommand) {
+    this.#hold = hold;
+    this.#ttlMs = ttlMs;
+    this.#command = command;
+    hold.lost.addEventListener('abort', this.#check);
+    this.#check();
+  }
+
+  /** Whether the command was ended by this deadline or by the watchdog. A later renewal does not undo that. */
+  get hasPassed(): boolean {
+    return this.#isEnding || performance.now() >= this.#killAtMs;
+  }
+
+  #killIn(delayMs: number): void {
+    this.#killAtMs = performance.now() + delayMs;
+    this.#command.killIn(delayMs);
+  }
+
+  /** Another program may hold the lock already, so no deadline can prevent an overlap. */
+  #endRevoked(): void {
+    this.#isEnding = true;
+    this.#command.end();
+  }
+
+  [Symbol.dispose](): void {
+    clearTimeout(this.#timer);
+    this.#hold.lost.removeEventListener('abort', this.#check);
+  }
+}
+
+/** Whether another client has revoked the lease or deleted the holder's key. */
+function isRevoked({ reason }: AbortSignal): boolean {
+  return QuorateError.is(reason) && reason.code === 'LEASE_NOT_FOUND';
+}
