@@ -1,4 +1,5 @@
 /** @module-tag long */
+import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 
@@ -38,6 +39,24 @@ test('a returning node finds a leader that it did not know, and a node that was 
   await asksToJoin(n4);
   expect(await typed(cluster, 'member add n4')).toMatchObject({ code: 0, out: 'n1,n2,n3,n4\n' });
   await n4.ready();
+});
+
+test('a running node that has written snapshots is removed and added again, and writes snapshots again', async () => {
+  await using cluster = await startCluster({ args: ['--snapshot-log-bytes', String(1_024 * 1_024)] });
+  const [node = expect.unreachable('two followers')] = await cluster.followers();
+  const db = await cluster.connect();
+  const untilSnapshotAfter = async (index: number): Promise<number> =>
+    await waitFor(`a snapshot of ${node.id}`, async () => {
+      await db.put('large', randomBytes(256 * 1_024));
+      const { snapshotIndex } = await node.status();
+      return snapshotIndex > index ? snapshotIndex : undefined;
+    });
+  await untilSnapshotAfter(0);
+  expect(await typed(cluster, `member remove ${node.id}`)).toMatchObject({ code: 0 });
+  await asksToJoin(node);
+  expect(await typed(cluster, `member add ${node.id}`)).toMatchObject({ code: 0 });
+  await untilSnapshotAfter((await node.status()).lastIndex);
+  expect(node.log.filter((line) => line.includes('IO_FAILED'))).toEqual([]);
 });
 
 test('one node becomes three, which all return after a restart, also a later one that has lost its disk', async () => {

@@ -81,8 +81,10 @@ export class NodeFileEngine implements FileEngine {
     await unlessAbsent(syncFolder(path.dirname(this.#at(name))));
   }
 
+  /** Closes all files and forgets which folders exist. The engine can still be used afterwards. */
   close(): void {
     for (const name of this.#open.keys()) this.#forget(name);
+    this.#made.clear();
   }
 
   #at(name: string): string {

@@ -101,6 +101,7 @@ class LocalPlace implements Place {
 
   async setAside(): Promise<void> {
     await this.#assertUnlocked();
+    this.files.close();
     const names = ((await listFolder(this.path)) ?? []).filter(isOurs);
     const before = (await listFolder(this.#aside)) ?? [];
     const isEarlierLoss = before.length > 0 && names.includes(IDENTITY_FILE);
