@@ -192,4 +192,11 @@ export const REGRESSIONS: readonly Regression[] = [
     watches: 'never',
     found: 'a node took a slow connect for a long round trip, and waited 28 s for the hello of a dead peer',
   },
+  {
+    seed: 3_261_226_000,
+    minutes: 2,
+    size: 5,
+    load: 'heavy',
+    found: 'the checker applied a write that was refused because its session had no room for the reply',
+  },
 ];

@@ -22,6 +22,13 @@ export interface Breach {
   readonly story: readonly string[];
 }
 
+export interface Search {
+  /** Whether the user has asked to stop. The report then has the faults that were found to be enough until then. */
+  isStopped(): boolean;
+  /** Shows the progress. */
+  tell(line: string): void;
+}
+
 /**
  * Reruns a failed seed to find a minimal set of faults that reproduces the failure. `places` lists the faults of the
  * failed run, as indexes into `whole.faults`.
@@ -31,10 +38,15 @@ export async function investigate(
   places: readonly number[],
   error: unknown,
   flags: SimFlags,
+  search: Search,
 ): Promise<Breach> {
   const law = breachOf(error);
   const before = places.filter((place) => begunBefore(whole, place, error));
-  const minimal = await minimise(withFaults(whole, before), law, MINIMISE_RUNS_MAX);
+  const minimal = await minimise(withFaults(whole, before), law, MINIMISE_RUNS_MAX, runPlan, (soFar) => {
+    if (search.isStopped()) return false;
+    search.tell(`run ${soFar.runs + 1} of at most ${MINIMISE_RUNS_MAX}: ${soFar.places.length} faults are enough so far`);
+    return true;
+  });
   const kept = minimal.places.flatMap((place) => before[place] ?? []);
   const { seed } = whole;
   return {
@@ -45,7 +57,7 @@ export async function investigate(
     places: kept,
     runs: minimal.runs,
     replay: replayCommand(seed, kept, flags),
-    story: await endOfStory(withFaults(whole, kept)),
+    story: search.isStopped() ? [] : await endOfStory(withFaults(whole, kept)),
   };
 }
 

@@ -125,7 +125,10 @@ class Campaign {
     this.#progress.say(
       `searching for the faults that cause it; full run: ${replayCommand(plan.seed, null, this.#flags)}`,
     );
-    const breach = await investigate(plan, places, error, this.#flags);
+    const breach = await investigate(plan, places, error, this.#flags, {
+      isStopped: () => this.#isStopping,
+      tell: (line) => this.#progress.say(`  ${line}`),
+    });
     if (this.#out.format === 'json') return await this.#line(breachJson(breach));
     await this.#out.write(breachText(breach));
   }

@@ -27,13 +27,15 @@ export interface Minimal {
 
 /**
  * Searches for the smallest subset of the plan's faults that still reproduces the failure `breach` (as returned by
- * `breachOf`). Uses at most `runsMax` runs. `run` must reject when an invariant is violated.
+ * `breachOf`). Uses at most `runsMax` runs. `run` must reject when an invariant is violated. `mayRun` is asked
+ * before each run, with the result so far, and ends the search by returning false.
  */
 export async function minimise(
   plan: Plan,
   breach: string,
   runsMax: number,
   run: (plan: Plan) => Promise<unknown> = runPlan,
+  mayRun: (soFar: Minimal) => boolean = () => true,
 ): Promise<Minimal> {
   let runs = 0;
   const breaks = async (places: readonly number[]): Promise<boolean> => {
@@ -47,8 +49,8 @@ export async function minimise(
   };
   let places: readonly number[] = plan.faults.map((_, place) => place);
   let parts = 2;
-  const mayGoOn = (): boolean => runs < runsMax;
-  while (places.length > 0 && mayGoOn()) {
+  const mayGoOn = (): boolean => runs < runsMax && mayRun({ places, runs });
+  while (places.length > 0) {
     const shorter = await firstThatBreaks(without(places, parts), breaks, mayGoOn);
     if (shorter !== null) {
       places = shorter;

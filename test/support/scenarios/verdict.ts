@@ -48,7 +48,7 @@ const SESSIONS_MAX = 10_000;
 
 /** Follows the log's own rule: repeated writes of a session do not count. */
 function doneIn(log: CommittedLog): readonly Operation[] {
-  const sessions = new SessionReplay(SESSIONS_MAX);
+  const sessions = new SessionReplay(SESSIONS_MAX, () => false);
   return log.flatMap(({ requests, clusterTimeMs, ...place }) => {
     sessions.entryBegins(clusterTimeMs);
     return requests

@@ -13,6 +13,7 @@ import type { SessionLimits } from '../../../kv/index.ts';
 import type { Reply, Revision } from '../../../kv/contract/operation.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
+import type { HadNoRoom } from '../../linearizability/replay/session-replay.ts';
 import { LawBroken } from '../model/law.ts';
 import type { Request } from '../../../kv/contract/request.ts';
 
@@ -59,6 +60,19 @@ export function checkReplicas(
     const sentence = `it holds ${eventCount} events, where its history from revision ${floor} on has ${promised}`;
     throw new LawBroken('history is kept', node, nowMs, sentence);
   }
+}
+
+/** Replays the log on a state machine, and returns which requests found no room for their reply in their session. */
+export function refusedForRoom(log: CommittedLog, sessionLimits: SessionLimits): HadNoRoom {
+  const machine = createStateMachine(sessionLimits);
+  const refused = new Set<string>();
+  for (const { index, term, clusterTimeMs, requests } of log) {
+    fillGap(machine, index);
+    for (const [ordinal, reply] of machine.apply(index, clusterTimeMs, requests, term).entries()) {
+      if (reply.type === 'failure' && reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED') refused.add(`${index}/${ordinal}`);
+    }
+  }
+  return (index, ordinal) => refused.has(`${index}/${ordinal}`);
 }
 
 /**

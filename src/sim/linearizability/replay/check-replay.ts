@@ -19,6 +19,7 @@ import type { Placed } from './finished.ts';
 import { checkPast } from './floors.ts';
 import { answeredReads, checkContract, checkFuture } from './reads.ts';
 import type { AnsweredRead } from './reads.ts';
+import type { HadNoRoom } from './session-replay.ts';
 import { checkLogOrder, positionSeenAt, replayLog } from './slots.ts';
 import type { LeaseEnd } from './slots.ts';
 import type { Slot } from './slot.ts';
@@ -36,6 +37,12 @@ export interface ReplayOptions {
    * @default 10,000
    */
   readonly sessionsMax?: number;
+  /**
+   * Tells which requests were refused because their session had no room for the reply. That depends on the bytes of the
+   * replies, which the replay does not model. It checks that such a request had no effect.
+   * @default no request
+   */
+  readonly hadNoRoom?: HadNoRoom;
 }
 
 const SESSIONS_MAX = 10_000;
@@ -43,7 +50,7 @@ const SESSIONS_MAX = 10_000;
 export function checkReplay(
   history: History,
   log: CommittedLog,
-  { sessionsMax = SESSIONS_MAX }: ReplayOptions = {},
+  { sessionsMax = SESSIONS_MAX, hadNoRoom = () => false }: ReplayOptions = {},
 ): ReplayVerdict {
   checkAssumptions(history);
   const findings = new Findings();
@@ -51,7 +58,7 @@ export function checkReplay(
   const reads = answeredReads(history);
   const asked = new Set(history.map((each) => (each.type === 'write' ? each.operation.type : 'read')));
   const isRecorded = ({ type }: LeaseOperation): boolean => asked.has(type);
-  const { slots, leaseEnds, revision } = replayLog(log, reads, findings, { sessionsMax, isRecorded });
+  const { slots, leaseEnds, revision } = replayLog(log, reads, findings, { sessionsMax, hadNoRoom, isRecorded });
   claimAcknowledged(acknowledged(history), slots, findings);
   claimUnknown(history, slots, new Finished(placedOf(slots, reads)), findings);
   checkRealTime(placedOf(slots, reads), findings);

@@ -1,7 +1,7 @@
 /**
  * The replay checker's own minimal implementation of client sessions; it shares no code with src/kv. It decides which
  * requests in the log take effect, and which are duplicates or arrive after their session has ended. The only limit
- * that it models is the number of sessions, because the simulated clients stay below the other limits.
+ * that it models is the number of sessions. It is told when a session had no room for another reply.
  */
 import type { CommittedEntry } from '../history/history.ts';
 import type { Request } from '../../../kv/contract/request.ts';
@@ -20,12 +20,17 @@ interface Session {
 
 type Place = Pick<CommittedEntry, 'index' | 'term'>;
 
+/** Whether the request at this position of the log was refused with TOO_MANY_UNACKNOWLEDGED. */
+export type HadNoRoom = (index: number, ordinal: number) => boolean;
+
 export class SessionReplay {
   readonly #sessions = new Map<bigint, Session>();
   readonly #sessionsMax: number;
+  readonly #hadNoRoom: HadNoRoom;
   #timeMs = 0;
 
-  constructor(sessionsMax: number) {
+  constructor(sessionsMax: number, hadNoRoom: HadNoRoom) {
+    this.#hadNoRoom = hadNoRoom;
     this.#sessionsMax = sessionsMax;
   }
 
@@ -35,19 +40,21 @@ export class SessionReplay {
    */
   isDone(request: Request, place: Place, ordinal: number): boolean {
     if (this.#keeps(request, place, ordinal)) return false;
-    return request.session === 0n || this.#isDue(request);
+    return request.session === 0n || this.#isDue(request, this.#hadNoRoom(place.index, ordinal));
   }
 
   entryBegins(clusterTimeMs: number): void {
     this.#timeMs = Math.max(this.#timeMs, clusterTimeMs);
   }
 
-  #isDue({ session: id, sequence, acknowledgedThrough, caller }: Request): boolean {
+  #isDue({ session: id, sequence, acknowledgedThrough, caller }: Request, hadNoRoom: boolean): boolean {
     const session = this.#owned(id, caller);
     if (session === undefined) return false;
     const through = Math.min(acknowledgedThrough, sequence - 1);
     session.acknowledgedThrough = Math.max(session.acknowledgedThrough, through);
     if (sequence <= session.acknowledgedThrough || session.settled.has(sequence)) return false;
+    // There is always room for the oldest request; otherwise its client could never continue.
+    if (hadNoRoom && sequence > session.acknowledgedThrough + 1) return false;
     session.settled.add(sequence);
     return true;
   }
@@ -99,6 +106,7 @@ export class SessionReplay {
         return true;
       case 'resolve': {
         const session = this.#owned(operation.session, caller);
+        if (this.#hadNoRoom(index, ordinal)) return true;
         if (session !== undefined && operation.sequence > session.acknowledgedThrough) {
           session.settled.add(operation.sequence);
         }

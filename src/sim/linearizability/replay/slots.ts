@@ -5,7 +5,7 @@ import { compareRead } from './reads.ts';
 import type { AnsweredRead } from './reads.ts';
 import { Replay } from './replay.ts';
 import type { Ended } from './replay.ts';
-import { SessionReplay } from './session-replay.ts';
+import { type HadNoRoom, SessionReplay } from './session-replay.ts';
 import type { Slot } from './slot.ts';
 import type { Findings } from './violation.ts';
 
@@ -23,6 +23,7 @@ export interface Replayed {
 
 export interface ReplayOptions {
   readonly sessionsMax: number;
+  readonly hadNoRoom: HadNoRoom;
   readonly isRecorded: (operation: LeaseOperation) => boolean;
 }
 
@@ -57,7 +58,7 @@ export function replayLog(
   log: CommittedLog,
   reads: readonly AnsweredRead[],
   findings: Findings,
-  { sessionsMax, isRecorded }: ReplayOptions,
+  { sessionsMax, hadNoRoom, isRecorded }: ReplayOptions,
 ): Replayed {
   const replay = new Replay();
   const slots: Slot[] = [];
@@ -70,7 +71,7 @@ export function replayLog(
       compared += 1;
     }
   };
-  const sessions = new SessionReplay(sessionsMax);
+  const sessions = new SessionReplay(sessionsMax, hadNoRoom);
   for (const { index, term, clusterTimeMs, requests } of log) {
     sessions.entryBegins(clusterTimeMs);
     replay.leases.entryBegins(clusterTimeMs);

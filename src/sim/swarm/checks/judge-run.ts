@@ -4,7 +4,7 @@ import { decodeEnvelope } from '../../../wire/log/envelope.ts';
 import { LawBroken } from '../../laws/model/law.ts';
 import { checkLeaseTimes } from '../../laws/service/lease-times.ts';
 import type { LeaseTimes, TimedEntry } from '../../laws/service/lease-times.ts';
-import { checkReplicas } from '../../laws/service/replicas.ts';
+import { checkReplicas, refusedForRoom } from '../../laws/service/replicas.ts';
 import type { Replica } from '../../laws/service/replicas.ts';
 import { checkWatches } from '../../laws/service/watches.ts';
 import type { WatchStory } from '../../laws/service/watches.ts';
@@ -52,7 +52,7 @@ export function judgeRun(
     return [{ index, term, atMs, ...decodeEnvelope(entry.data) }];
   });
   const { sessionLimits } = plan;
-  const { verdict, report } = judge(history, log, { sessionsMax: sessionLimits.sessionsMax });
+  const { verdict, report } = judge(history, log, { sessionsMax: sessionLimits.sessionsMax, hadNoRoom: refusedForRoom(log, sessionLimits) });
   if (verdict !== 'legal') throw new LawBroken(`linearizability (${verdict})`, null, nowMs, report);
   const replicas = nodes.flatMap(({ id, running }): Replica[] => {
     const machine = running?.core?.machine;

@@ -48,6 +48,16 @@ test('minimising stops after its maximum number of runs and returns the result s
   expect(places.length).toBeLessThan(plan.faults.length);
 });
 
+test('minimising asks before each run, and returns the result so far when it is told to stop', async () => {
+  const asked: number[] = [];
+  const { places, runs } = await minimise(plan, 'the law', 500, breaksWith(4), (soFar) => {
+    asked.push(soFar.runs);
+    return soFar.runs < 2;
+  });
+  expect([runs, asked.slice(0, 3)]).toEqual([2, [0, 1, 2]]);
+  expect(places).toContain(4);
+});
+
 test('removing faults from a plan leaves the remaining faults and all other settings unchanged', () => {
   const less = withFaults(plan, [1, 4]);
   expect(less).toEqual({ ...plan, faults: [plan.faults[1], plan.faults[4]] });
