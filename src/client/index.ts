@@ -5,6 +5,7 @@ import type { Socket as TcpSocket } from 'node:net';
 import { hostname } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
+import { runInNewContext } from 'node:vm';
 import { type ClientOptions, WebSocket } from 'ws';
 
 import { SERVER_FRAME_BYTES_MAX } from '../wire/defaults.ts';
@@ -147,6 +148,8 @@ const calls = tracingChannel<unknown, object>('quorate.call');
 
 const node: Platform = {
   ...platformWith({ performance, setTimeout, clearTimeout }),
+  // The `Date` of a new context is real even if a program's test has faked the global one before it loads the SDK.
+  wallNow: runInNewContext('Date.now'),
   openSocket,
   endOfTurn: (run) => setImmediate(run),
   who: () => `${hostname()} pid ${process.pid}`,

@@ -114,10 +114,10 @@ test.each([
     const holder = await parentOf(shell);
     process.kill(holder, 'SIGSTOP');
     const seen = await seenByNextHolder(lock, pid);
-    process.kill(holder, 'SIGCONT');
-    expect(seen).toBe('ended\n');
     // `script`, which provides the terminal, stops itself together with its child.
-    if (program === MAIN) expect(await first.ended).toMatchObject({ code: 8 });
+    for (const stopped of [await parentOf(String(holder)), holder]) process.kill(stopped, 'SIGCONT');
+    expect(seen).toBe('ended\n');
+    expect(await first.ended).toMatchObject({ code: 8 });
   });
 });
 

@@ -99,6 +99,11 @@ async function hold(
 }
 
 function lockLost({ aborted, reason }: AbortSignal): QuorateError {
-  const why = aborted ? toQuorateError(reason).message : 'its lease was not renewed within two thirds of --ttl';
-  return new QuorateError('LOCK_LOST', `the command was ended, because another program may get the lock: ${why}`);
+  const why = aborted
+    ? toQuorateError(reason).message
+    : 'its lease was not renewed within two thirds of --ttl';
+  return new QuorateError(
+    'LOCK_LOST',
+    `the command was ended, because another program may get the lock: ${why}`,
+  );
 }

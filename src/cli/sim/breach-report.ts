@@ -44,7 +44,9 @@ export async function investigate(
   const before = places.filter((place) => begunBefore(whole, place, error));
   const minimal = await minimise(withFaults(whole, before), law, MINIMISE_RUNS_MAX, runPlan, (soFar) => {
     if (search.isStopped()) return false;
-    search.tell(`run ${soFar.runs + 1} of at most ${MINIMISE_RUNS_MAX}: ${soFar.places.length} faults are enough so far`);
+    search.tell(
+      `run ${soFar.runs + 1} of at most ${MINIMISE_RUNS_MAX}: ${soFar.places.length} faults are enough so far`,
+    );
     return true;
   });
   const kept = minimal.places.flatMap((place) => before[place] ?? []);

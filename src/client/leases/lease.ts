@@ -2,9 +2,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import { TIMEOUT_MS_MAX } from '../arguments/checked-options.ts';
 import { RENEWALS_PER_TTL } from '../engine/rules/timing.ts';
 import type { CallOptions } from '../arguments/options.ts';
-
-/** A reading of both clocks. The monotonic one stands still while the machine sleeps, and the other can be set back. */
-export type Instant = readonly [monotonicMs: number, wallMs: number];
+import type { Instant } from '../requests/platform.ts';
 
 /** The client functions that a `Lease` needs. */
 export interface LeaseHolder {

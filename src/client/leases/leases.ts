@@ -6,7 +6,7 @@ import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { FAREWELL, type Calls } from '../requests/calls.ts';
 import { checkNames, int64, leaseId, wholeNumber } from '../arguments/checked-options.ts';
 import { keyText } from '../arguments/keys.ts';
-import { type Instant, Lease } from './lease.ts';
+import { Lease } from './lease.ts';
 import { loggable } from '../arguments/loggable.ts';
 import type { CallOptions, GrantOptions } from '../arguments/options.ts';
 import { answerOf, replyOf } from '../requests/replies.ts';
@@ -91,9 +91,7 @@ export class Leases {
   }
 
   async #grantedOnce(options: GrantOptions): Promise<Lease> {
-    const { driver } = this.#calls;
-    const now = (): Instant => [driver.now(), driver.wallNow()];
-    const askedAt = now();
+    const askedAt = this.#calls.driver.instant();
     const { id } = await this.grant(options).catch((error: unknown) => {
       // The grant may have been applied despite the error, so revoke the lease in the background. If the revocation
       // fails too, the lease expires by itself.
@@ -103,8 +101,8 @@ export class Leases {
     const lease = new Lease(
       { id, ttlMs: options.ttlMs, askedAt },
       {
-        now,
-        schedule: (delayMs, run) => driver.schedule(delayMs, run),
+        now: () => this.#calls.driver.instant(),
+        schedule: (delayMs, run) => this.#calls.driver.schedule(delayMs, run),
         renew: (...call) => this.renew(...call),
         revoke: (...call) => this.#awaited(this.revoke(...call)),
         ended: (ended) => {

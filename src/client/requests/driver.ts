@@ -16,7 +16,7 @@ import { FAREWELL_MS } from '../engine/rules/timing.ts';
 import type { WatchStatus } from '../engine/watches.ts';
 import { nameOfWork } from '../engine/rules/work.ts';
 import type { Work } from '../engine/rules/work.ts';
-import { dialled, type Platform, type Credentials, type Socket } from './platform.ts';
+import { dialled, type Instant, type Platform, type Credentials, type Socket } from './platform.ts';
 
 /** The longest delay that `setTimeout` accepts, in milliseconds. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -76,9 +76,9 @@ export class Driver {
     return this.#platform.now();
   }
 
-  /** Returns the time of day, in milliseconds. */
-  wallNow(): number {
-    return this.#platform.wallNow();
+  /** Reads both clocks. */
+  instant(): Instant {
+    return [this.now(), this.#platform.wallNow()];
   }
 
   /** Returns a uniformly distributed random number in [0, 1). */

@@ -24,6 +24,9 @@ export interface Platform {
   readonly trace?: CallTrace;
 }
 
+/** A reading of both clocks. The monotonic one stands still while the machine sleeps, and the other can be set back. */
+export type Instant = readonly [monotonicMs: number, wallMs: number];
+
 export interface CallTrace {
   /** Whether any subscriber is listening. While it returns false, calls are not traced. */
   readonly isOn: () => boolean;

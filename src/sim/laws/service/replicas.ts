@@ -69,7 +69,8 @@ export function refusedForRoom(log: CommittedLog, sessionLimits: SessionLimits):
   for (const { index, term, clusterTimeMs, requests } of log) {
     fillGap(machine, index);
     for (const [ordinal, reply] of machine.apply(index, clusterTimeMs, requests, term).entries()) {
-      if (reply.type === 'failure' && reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED') refused.add(`${index}/${ordinal}`);
+      if (reply.type === 'failure' && reply.failure.code === 'TOO_MANY_UNACKNOWLEDGED')
+        refused.add(`${index}/${ordinal}`);
     }
   }
   return (index, ordinal) => refused.has(`${index}/${ordinal}`);

@@ -58,7 +58,11 @@ export function checkReplay(
   const reads = answeredReads(history);
   const asked = new Set(history.map((each) => (each.type === 'write' ? each.operation.type : 'read')));
   const isRecorded = ({ type }: LeaseOperation): boolean => asked.has(type);
-  const { slots, leaseEnds, revision } = replayLog(log, reads, findings, { sessionsMax, hadNoRoom, isRecorded });
+  const { slots, leaseEnds, revision } = replayLog(log, reads, findings, {
+    sessionsMax,
+    hadNoRoom,
+    isRecorded,
+  });
   claimAcknowledged(acknowledged(history), slots, findings);
   claimUnknown(history, slots, new Finished(placedOf(slots, reads)), findings);
   checkRealTime(placedOf(slots, reads), findings);

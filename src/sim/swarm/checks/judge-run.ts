@@ -52,7 +52,10 @@ export function judgeRun(
     return [{ index, term, atMs, ...decodeEnvelope(entry.data) }];
   });
   const { sessionLimits } = plan;
-  const { verdict, report } = judge(history, log, { sessionsMax: sessionLimits.sessionsMax, hadNoRoom: refusedForRoom(log, sessionLimits) });
+  const { verdict, report } = judge(history, log, {
+    sessionsMax: sessionLimits.sessionsMax,
+    hadNoRoom: refusedForRoom(log, sessionLimits),
+  });
   if (verdict !== 'legal') throw new LawBroken(`linearizability (${verdict})`, null, nowMs, report);
   const replicas = nodes.flatMap(({ id, running }): Replica[] => {
     const machine = running?.core?.machine;

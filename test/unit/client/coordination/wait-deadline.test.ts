@@ -11,6 +11,7 @@ test('an overload error that arrives late does not extend the waiting time of th
     openSocket: () => ({ send: () => {}, close: () => {} }),
     endOfTurn: queueMicrotask,
     now: () => now,
+    wallNow: () => now,
     schedule: (delayMs: number, run: () => void) => {
       now += delayMs;
       queueMicrotask(run);
