@@ -127,7 +127,7 @@ test('the command of a holder that is cut off has ended before the next holder r
   const through = ['lock', 'jobs', '--endpoints', cluster.endpoints, '--ttl', '3s'];
   await using first = new Running([...through, ...behindShell(SIGNAL_IGNORED)]);
   const [, pid] = await first.prints(/pid (\d+)/u);
-  await cluster.halfOpen({ one: node, other: { ...node, id: CLIENTS } });
+  await cluster.halfOpen({ one: node, other: { id: CLIENTS, client: node.client } });
   const pastTheProxy = ['lock', 'jobs', '--endpoints', node.addresses.client];
   expect(await seenByNextHolder(pastTheProxy, pid)).toBe('ended\n');
   expect(await first.ended).toMatchObject({ code: 8, out: expect.stringContaining('got SIGTERM') });
@@ -175,10 +175,10 @@ test('signals without a standard meaning are passed to the command', async () =>
 test('in a terminal, the command receives Ctrl-C once, and other signals through the holder', async () => {
   await withCluster(async (_, __, lock) => {
     await using command = new Running([...lock, ...alone(hears('SIGINT', 'SIGUSR1'))], {}, TERMINAL);
-    const [, , quorate] = await command.prints(/pid (\d+) of (\d+)/u);
+    const [, , holder] = await command.prints(/pid (\d+) of (\d+)/u);
     await command.feed(Buffer.from(CTRL_C));
     await command.prints(/got SIGINT/u);
-    process.kill(Number(quorate), 'SIGUSR1');
+    process.kill(Number(holder), 'SIGUSR1');
     await command.prints(/got SIGUSR1/u);
     await command.feed(Buffer.from('\n'));
     const { code, out } = await command.ended;
