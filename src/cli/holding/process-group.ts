@@ -8,7 +8,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { factsOf, hasVariable, runningProcesses, sent } from './processes.ts';
+import { factsOf, hasVariable, runningProcesses } from './processes.ts';
 import type { Mark } from './watchdog.ts';
 
 export interface ProcessGroup {
@@ -66,4 +66,14 @@ function markedGroup(mark: string): ProcessGroup {
     target: (pid) => pid,
     mark: session === undefined ? null : { session, variable: `${MARK}=${mark}` },
   };
+}
+
+/** Sends a signal to a process or process group. Returns false if the target does not exist. */
+function sent(to: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(to, signal);
+  } catch (error) {
+    // The process belongs to another user, as with sudo. It exists, but this process may not send it signals.
+    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+  }
 }

@@ -36,13 +36,3 @@ function read<T>(look: () => T): T | null {
     return null;
   }
 }
-
-/** Sends a signal to a process or process group. Returns false if the target does not exist. */
-export function sent(to: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(to, signal);
-  } catch (error) {
-    // The process belongs to another user, as with sudo. It exists, but this process may not send it signals.
-    return error instanceof Error && 'code' in error && error.code === 'EPERM';
-  }
-}
