@@ -121,6 +121,18 @@ test.each([
   });
 });
 
+test('the command of a holder that is paused as it starts the command has ended before the next holder runs', async () => {
+  await withCluster(async (_, __, lock) => {
+    const pausesItsHolder = 'kill -STOP $PPID; echo "pid $$ of $PPID"; exec sleep 60';
+    await using first = new Running([...lock, '--ttl', '3s', '--', 'sh', '-c', pausesItsHolder]);
+    const [, pid, holder] = await first.prints(/pid (\d+) of (\d+)/u);
+    const seen = await seenByNextHolder(lock, pid);
+    process.kill(Number(holder), 'SIGCONT');
+    expect(seen).toBe('ended\n');
+    expect(await first.ended).toMatchObject({ code: 8 });
+  });
+});
+
 test('the command of a holder that is cut off has ended before the next holder runs', async () => {
   await using cluster = await AnyCluster.start(withFaults({ nodes: 1 }));
   const node = await cluster.leader();
@@ -149,7 +161,7 @@ test('if the holder is killed, all processes of its command end too', async () =
   });
 });
 
-test('without a shell for the watchdog, a command that cannot be run is a usage error and frees the lock', async () => {
+test('without any programs on the PATH, a command that cannot be run is a usage error and frees the lock', async () => {
   await withCluster(async (_, db, lock) => {
     // In its own process group, because a defect once killed the holder's whole group here.
     const options = { detached: true, stdio: 'ignore', env: { PATH: '/nowhere' } } as const;

@@ -16,6 +16,11 @@ const LEFT_AT_KILL = 1 / 10;
 const POLL_MS_MAX = 250;
 const POLLS_PER_TTL = 30;
 
+/** Returns the time until SIGKILL if no further renewal succeeds. */
+export function timeToKill({ remainingMs }: Pick<Hold, 'remainingMs'>, ttlMs: number): number {
+  return remainingMs - ttlMs * LEFT_AT_KILL;
+}
+
 export class Deadline implements Disposable {
   readonly #hold: Hold;
   readonly #ttlMs: number;
@@ -29,7 +34,7 @@ export class Deadline implements Disposable {
     const { remainingMs, lost } = this.#hold;
     const pollMs = Math.min(POLL_MS_MAX, this.#ttlMs / POLLS_PER_TTL);
     if (isRevoked(lost)) return this.#endRevoked();
-    const killInMs = remainingMs - this.#ttlMs * LEFT_AT_KILL;
+    const killInMs = timeToKill({ remainingMs }, this.#ttlMs);
     if (killInMs <= 0 || performance.now() >= this.#killAtMs) {
       this.#isEnding = true;
       return this.#command.signalAll('SIGKILL');

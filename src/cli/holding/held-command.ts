@@ -17,15 +17,20 @@ const KILL_AFTER_MS = 5_000;
 /** The interval for polling whether all processes have exited. It starts at `first` and doubles up to `last`. */
 const LOOK_MS = { first: 5, last: 500 } as const;
 
-/** Starts the command. Rejects with INVALID_ARGUMENT if it cannot be started. */
+/**
+ * Starts the command, which is killed after `killInMs` unless `killIn` moves that time. Rejects with INVALID_ARGUMENT if
+ * it cannot be started.
+ */
 export async function startCommand(
   [file = '', ...args]: readonly string[],
   env: NodeJS.ProcessEnv,
-  hasTerminal: boolean,
+  { hasTerminal, killInMs }: { readonly hasTerminal: boolean; readonly killInMs: number },
 ): Promise<HeldCommand> {
   const group = processGroupFor(hasTerminal);
   const { detached } = group;
+  const startedAtMs = performance.now();
   const watchdog = new Watchdog(group.mark);
+  watchdog.killIn(killInMs - (performance.now() - startedAtMs));
   try {
     const child = spawn(file, args, { stdio: 'inherit', env: { ...env, ...group.env }, detached });
     if (child.pid !== undefined) watchdog.watch(group.target(child.pid));

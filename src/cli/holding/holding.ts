@@ -10,7 +10,7 @@ import type { Db, Hold } from '../../client/index.ts';
 import { DEFAULT_ENDPOINTS, QuorateError } from '../../server/cli-exports.ts';
 import { advisedHere, toQuorateError, withHint } from '../terminal/failure.ts';
 import { applyVariables } from '../command/flags.ts';
-import { Deadline } from './deadline.ts';
+import { Deadline, timeToKill } from './deadline.ts';
 import { startCommand } from './held-command.ts';
 import { Signals } from './signals.ts';
 import { WaitingNotice } from './waiting.ts';
@@ -59,7 +59,10 @@ export async function runHolding(command: Command, io: Io, wanted: Wanted): Prom
       QUORATE_TOKEN: String(held.token),
       QUORATE_FENCE: ticketText(held.line, held.token),
     };
-    using running = await startCommand(wanted.line, env, hasTerminal);
+    using running = await startCommand(wanted.line, env, {
+      hasTerminal,
+      killInMs: timeToKill(held, flags.ttl),
+    });
     using deadline = new Deadline(held, flags.ttl, running);
     signals.relayTo(running);
     const code = await running.ended();
@@ -102,8 +105,5 @@ function lockLost({ aborted, reason }: AbortSignal): QuorateError {
   const why = aborted
     ? toQuorateError(reason).message
     : 'its lease was not renewed within two thirds of --ttl';
-  return new QuorateError(
-    'LOCK_LOST',
-    `the command was ended, because another program may get the lock: ${why}`,
-  );
+  return new QuorateError('LOCK_LOST', `the lock was lost, and the command no longer runs: ${why}`);
 }

@@ -21,17 +21,17 @@ export interface ProcessGroup {
   isAlive(command: ChildProcess): boolean;
   /** Returns the argument for `kill`: the process group if there is one, otherwise only the command's own process. */
   target(pid: number): number;
-  /** If the command has no process group of its own: the environment variable that identifies its child processes. */
-  readonly mark: Mark | null;
+  readonly mark: Mark;
 }
 
 export function processGroupFor(hasTerminal: boolean): ProcessGroup {
-  return hasTerminal || process.platform === 'win32' ? markedGroup(randomUUID()) : GROUP;
+  const mark = randomUUID();
+  if (hasTerminal || process.platform === 'win32') return markedGroup(mark);
+  return { ...GROUP, env: { [MARK]: mark }, mark: { variable: `${MARK}=${mark}`, session: null } };
 }
 
-const GROUP: ProcessGroup = {
+const GROUP: Omit<ProcessGroup, 'env' | 'mark'> = {
   detached: true,
-  env: {},
   signal: ({ pid }, signal) => {
     if (pid !== undefined) sent(-pid, signal);
   },
@@ -43,7 +43,6 @@ const GROUP: ProcessGroup = {
     return !isLinux || runningProcesses().some(({ group }) => group === pid);
   },
   target: (pid) => -pid,
-  mark: null,
 };
 
 const MARK = 'QUORATE_PROCESS_GROUP';
@@ -64,7 +63,7 @@ function markedGroup(mark: string): ProcessGroup {
     },
     isAlive: () => members().length > 0,
     target: (pid) => pid,
-    mark: session === undefined ? null : { session, variable: `${MARK}=${mark}` },
+    mark: { variable: `${MARK}=${mark}`, session: session ?? null },
   };
 }
 

@@ -4,77 +4,93 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { sent } from './processes.ts';
 
-/** Identifies the processes of a Unix session whose environment contains `variable`, given as `NAME=value`. */
+/** Identifies the processes of a command in /proc. */
 export interface Mark {
-  readonly session: number;
+  /** In their environment, as `NAME=value`. */
   readonly variable: string;
+  /** Their Unix session, if they have no process group of their own. */
+  readonly session: number | null;
 }
 
 /**
- * The watchdog's shell script. Its standard input is a pipe from this process. The script:
- * 1. reads the id of the process or process group to kill;
- * 2. reads lines with a number of seconds, each of which replaces the timer of the line before;
- * 3. when a timer ends, or when the pipe closes because this process has died, kills that process or group;
- * 4. if it has arguments, then kills all processes in Unix session `$1` whose environment contains `$2` (`NAME=value`).
+ * The watchdog's program. Each line of its standard input is JSON with more facts: the `Mark`, the `target` to kill, or a
+ * deadline on both clocks of the machine. It kills when either clock reaches the deadline, or when the input ends because
+ * this process has died.
  *
- * Step 4 runs up to ten times, because a process may start another during the search. The session id is the fourth
- * field after the process name in /proc/PID/stat. Each shell waits for its children, because a container may have no
- * process that reaps orphans.
+ * This process can be paused after it has spawned the command and before it has sent the target. The watchdog then
+ * kills every process with the variable. It searches up to ten times, because a process may start another meanwhile.
  */
-const SCRIPT = `
-session=$1 variable=$2
-kill_command() {
-  kill -9 "$target"
-  [ "$variable" ] || return
-  for pass in 1 2 3 4 5 6 7 8 9 10; do
-    found=
-    for pid in $(grep -lsF "$variable" /proc/[0-9]*/environ | cut -d / -f 3); do
-      set -- $(sed 's/.*) //' "/proc/$pid/stat")
-      [ "$4" = "$session" ] && kill -9 "$pid" && found=yes
-    done
-    [ "$found" ] || return
-  done
+const PROGRAM = `
+const { readdirSync, readFileSync } = require('node:fs');
+const facts = {};
+let timer;
+function attempt(action) {
+  try { return action(); } catch { return undefined; }
 }
-cancel() {
-  [ "$!" ] && kill "$!" && wait
+function isMarked(pid) {
+  const session = Number(readFileSync('/proc/' + pid + '/stat', 'latin1').split(') ').at(-1).split(' ')[3]);
+  if (facts.target !== undefined && session !== facts.session) return false;
+  return readFileSync('/proc/' + pid + '/environ', 'latin1').split('\\0').includes(facts.variable);
 }
-read -r target
-while read -r seconds; do
-  cancel
-  (trap 'cancel; exit' TERM; sleep "$seconds" & wait "$!" && kill_command) &
-done
-cancel
-kill_command`;
+function killCommand() {
+  clearTimeout(timer);
+  if (facts.target !== undefined) attempt(() => process.kill(facts.target, 'SIGKILL'));
+  for (let pass = 0, found = true; pass < 10 && found; pass += 1) {
+    const pids = (attempt(() => readdirSync('/proc')) ?? []).filter((pid) => attempt(() => isMarked(pid)));
+    for (const pid of pids) attempt(() => process.kill(Number(pid), 'SIGKILL'));
+    found = pids.length > 0;
+  }
+}
+function check() {
+  clearTimeout(timer);
+  const leftMs = Math.min(facts.monotonicMs - Number(process.hrtime.bigint()) / 1e6, facts.wallMs - Date.now());
+  if (leftMs <= 0) killCommand();
+  else timer = setTimeout(check, Math.min(leftMs, 250));
+}
+require('node:readline').createInterface({ input: process.stdin }).on('close', killCommand).on('line', (line) => {
+  Object.assign(facts, JSON.parse(line));
+  clearTimeout(timer);
+  // A later line may already be waiting with a later deadline.
+  if (facts.wallMs !== undefined) timer = setTimeout(check, 0);
+});`;
 
 export class Watchdog implements Disposable {
-  readonly #shell: ChildProcess;
+  readonly #child: ChildProcess;
 
-  /** Starts the watchdog process. Create it before spawning the command, and call `watch` right after spawning. */
-  constructor(mark: Mark | null) {
-    const args = mark === null ? [] : [String(mark.session), mark.variable];
-    this.#shell = spawn('sh', ['-c', SCRIPT, 'watchdog', ...args], {
+  /** Starts the watchdog process. Call `killIn` before spawning the command, and `watch` right after spawning. */
+  constructor(mark: Mark) {
+    this.#child = spawn(process.execPath, ['--eval', PROGRAM], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
+      env: { ...process.env, NODE_OPTIONS: '', NODE_EXTRA_CA_CERTS: '' },
     });
-    // Ignore a failure to start: on a system without `sh`, the command runs without a watchdog.
-    this.#shell.on('error', () => {});
-    this.#shell.stdin?.on('error', () => {});
+    // If the watchdog cannot be started, the command runs without it.
+    this.#child.on('error', () => {});
+    this.#child.stdin?.on('error', () => {});
+    this.#send(mark);
   }
 
   /** `target` is the process id to kill, or a negative process group id. */
   watch(target: number): void {
-    this.#shell.stdin?.write(`${target}\n`);
+    this.#send({ target });
   }
 
   /** Kills the command after this time, unless this method is called again before. */
   killIn(delayMs: number): void {
-    this.#shell.stdin?.write(`${(delayMs / 1_000).toFixed(3)}\n`);
+    this.#send({
+      monotonicMs: Number(process.hrtime.bigint()) / 1e6 + delayMs,
+      wallMs: Date.now() + delayMs,
+    });
   }
 
-  /** Stops the watchdog and its timer. Called after the command has ended. */
+  #send(facts: object): void {
+    this.#child.stdin?.write(`${JSON.stringify(facts)}\n`);
+  }
+
+  /** Stops the watchdog. Called after the command has ended. */
   [Symbol.dispose](): void {
-    if (this.#shell.pid !== undefined) sent(-this.#shell.pid, 'SIGKILL');
+    // If it could not be started, `kill` would signal process 0, which means this whole process group.
+    if (this.#child.pid !== undefined) this.#child.kill('SIGKILL');
   }
 }

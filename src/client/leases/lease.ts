@@ -41,6 +41,7 @@ export class Lease implements AsyncDisposable {
   #cancelTimer: () => void = () => {};
   /** The error of the last renewal, if it failed. */
   #failure: QuorateError | null = null;
+  #isRenewing = false;
   #ended = false;
 
   /** Internal: programs call `db.lease` instead. */
@@ -49,7 +50,7 @@ export class Lease implements AsyncDisposable {
     this.ttlMs = ttlMs;
     this.#holder = holder;
     this.#askedAt = askedAt;
-    this.#renewAgain();
+    this.#renewIn(this.#untilRenewalMs);
   }
 
   /** The time until `lost` aborts if no further renewal succeeds, in milliseconds. 0 once the lease is lost or revoked. */
@@ -68,6 +69,14 @@ export class Lease implements AsyncDisposable {
     // signal before the overdue timer fires.
     if (this.remainingMs === 0) this.abandon(notRenewed(this.id, this.#failure));
     return this.#lost.signal;
+  }
+
+  /** Internal: does what the timer has missed while the machine slept, which is to abort `lost` or to renew. */
+  catchUp(): void {
+    if (this.lost.aborted || this.#ended || this.#isRenewing || this.#failure !== null) return;
+    if (this.#untilRenewalMs > 0) return;
+    this.#cancelTimer();
+    void this.#renew();
   }
 
   /** Revokes the lease, which deletes its keys. Returns the number of deleted keys. */
@@ -111,14 +120,15 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Schedules the next renewal. The interval starts when the previous grant or renewal request was sent, so that a slow
-   * answer does not postpone the renewal.
+   * The time until the next renewal is due. The interval starts when the previous grant or renewal request was sent, so
+   * that a slow answer does not postpone the renewal.
    */
-  #renewAgain(): void {
-    this.#renewIn(this.remainingMs - this.ttlMs + this.ttlMs / RENEWALS_PER_TTL);
+  get #untilRenewalMs(): number {
+    return this.remainingMs - this.ttlMs + this.ttlMs / RENEWALS_PER_TTL;
   }
 
   #renewIn(delayMs: number): void {
+    this.#isRenewing = false;
     this.#cancelTimer = this.#holder.schedule(
       Math.max(1, Math.min(delayMs, this.remainingMs)),
       () => void this.#renew(),
@@ -126,6 +136,7 @@ export class Lease implements AsyncDisposable {
   }
 
   async #renew(): Promise<void> {
+    this.#isRenewing = true;
     const askedAt = this.#holder.now();
     const timeoutMs = Math.min(this.remainingMs, TIMEOUT_MS_MAX);
     if (this.lost.aborted) return;
@@ -133,7 +144,7 @@ export class Lease implements AsyncDisposable {
       await this.#holder.renew(this.id, { timeoutMs });
       this.#askedAt = askedAt;
       this.#failure = null;
-      if (!this.#ended) this.#renewAgain();
+      if (!this.#ended) this.#renewIn(this.#untilRenewalMs);
     } catch (error) {
       this.#failed(error);
     }

@@ -116,11 +116,11 @@ export class Leases {
     return lease;
   }
 
-  /** Reads the `lost` signal of each lease, which aborts it if its time is over. One timer serves all leases. */
+  /** Lets each lease compare its clocks. One timer serves all leases. */
   #checkSoon(): void {
     this.#cancelCheck = this.#calls.driver.schedule(CHECK_EVERY_MS, () => {
       this.#checkSoon();
-      for (const lease of this.#kept) void lease.lost;
+      for (const lease of this.#kept) lease.catchUp();
     });
   }
 

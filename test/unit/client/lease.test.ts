@@ -175,3 +175,17 @@ test('a time of day that is set back does not prolong a lease', async () => {
   await cluster.pass(3_000);
   expect(lease.lost.aborted).toBe(true);
 });
+
+test('after a short sleep, a lease that is due is renewed at once, and only once', async () => {
+  const cluster = new Cluster();
+  const lease = cluster.hold(3_000);
+  lease.catchUp();
+  expect(cluster.renewals).toEqual([]);
+  cluster.wallAheadMs = 2_500;
+  lease.catchUp();
+  lease.catchUp();
+  expect(cluster.renewals).toEqual([0]);
+  await Promise.resolve();
+  await cluster.pass(1_500);
+  expect([cluster.renewals, lease.lost.aborted]).toEqual([[0, 1_000], false]);
+});
