@@ -33,7 +33,8 @@ const USAGE = `usage: npm test -- [--full] [--strict] [TIER...]
   --strict   a test that is skipped because this machine lacks something fails
   TIER       only these tiers, without types, lint and format: ${TESTED.map(({ name }) => name).join(' ')}
 
-QUORATE_SEED=NUMBER gives the simulator and the property tests other seeds.
+QUORATE_SEED=NUMBER gives the property tests and the planted bugs other seeds. With --full it also adds
+120 seeds of the simulator.
 As root on Debian, this installs the packages that the tests need, and names them first.`;
 
 process.exitCode = await main();
@@ -120,7 +121,9 @@ async function compile(whole) {
 /** @param {string} title @param {readonly string[]} args for npm */
 async function step(title, args) {
   heading(title);
-  return outcomeOf(title, await execute('npm', ['--silent', ...args]));
+  const outcome = outcomeOf(title, await execute('npm', ['--silent', ...args]));
+  print(outcome.state === 'passed' ? 'ok' : 'FAILED');
+  return outcome;
 }
 
 /**

@@ -80,7 +80,7 @@ export function howToInstall(missing) {
   const command = `apt-get install ${packagesOf(missing).join(' ')}`;
   return mayInstall()
     ? `Not found: ${programs}. \`${command}\` did not provide it.`
-    : `Not found: ${programs}. Put it on the PATH; on Debian: \`sudo ${command}\`.`;
+    : `Not found: ${programs}. To install on Debian: \`sudo ${command}\`.`;
 }
 
 /** @param {readonly Requirement[]} requirements */

@@ -37,7 +37,11 @@ const TABLE = {
       { program: 'pkill', packages: ['procps'] },
     ],
   },
-  cc: { offers: 'disks and clocks that fail (a preloaded library)', requires: 'linux', programs: [COMPILER] },
+  cc: {
+    offers: 'a C compiler, to simulate failing disks and clocks',
+    requires: 'linux',
+    programs: [COMPILER],
+  },
   mount: { offers: 'small disks that fill up', requires: 'root', probe: mountOnce, onlyFull: true },
   cgroups: {
     offers: 'a limit on the memory of a node',
@@ -98,7 +102,7 @@ export const CAPABILITIES = TABLE;
  */
 export async function lackOf({ requires, programs = [], probe }) {
   if (requires !== undefined && process.platform !== 'linux') return 'It needs Linux.';
-  if (requires === 'root' && process.getuid?.() !== 0) return 'It needs root: run the tests as root.';
+  if (requires === 'root' && process.getuid?.() !== 0) return 'Run the tests as root.';
   const missing = missingOf(programs);
   if (missing.length > 0) return howToInstall(missing);
   try {
