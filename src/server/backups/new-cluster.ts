@@ -9,16 +9,10 @@
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import type { StateMachine } from '../../kv/index.ts';
-import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
-import type { Term } from '../../raft/contract/types.ts';
-import { type DataDirectory, openDataDirectory, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
-import type { SnapshotManifest, SnapshotWriter } from '../../storage/index.ts';
+import { type DataDirectory, openDataDirectory, type SnapshotManifest } from '../../storage/index.ts';
 import { type PeerAddress, systemClock } from '../../transport/index.ts';
-import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { memberId } from '../../wire/names/member-id.ts';
-import type { Genesis } from '../../wire/messages/peer-protocol.ts';
-import { genesisMembership } from '../contract/genesis-members.ts';
-import { chunksOf, StateFromChunks } from '../snapshots/chunks.ts';
+import { StateFromChunks } from '../snapshots/chunks.ts';
+import { type Restore, type Restored, restoreInto } from './restored-directories.ts';
 import { besideOffline } from '../inspection/offline-state.ts';
 import { NewPlace } from './staging-folder.ts';
 import { openBackup } from './read-backup.ts';
@@ -40,12 +34,9 @@ export interface NewClusterOptions {
   readonly interrupt?: AbortSignal;
 }
 
-export interface NewCluster {
-  readonly genesis: Genesis;
+export interface NewCluster extends Restored {
   /** The manifest of the backup. */
   readonly backup: SnapshotManifest;
-  /** The manifest of the new cluster's first snapshot. */
-  readonly start: SnapshotManifest;
   /** The paths of the new data directories, in the order of `members`. */
   readonly directories: readonly string[];
 }
@@ -66,8 +57,8 @@ async function makeOf(options: NewClusterOptions, state: StateOptions): Promise<
   await using place = await NewPlace.make(output);
   const { machine, manifest } = await readState(backup, state, interrupt);
   try {
-    machine.beginNewCluster();
-    const made = await makeDirectories(place.folder, options, machine, manifest);
+    const restore = { ...options, machine, manifest, randomBytes, timeOfDayMs: Date.now() };
+    const made = await makeDirectories(place.folder, restore);
     interrupt?.throwIfAborted();
     const ids = members.map(({ id }) => id);
     await place.appear(ids);
@@ -99,17 +90,10 @@ export async function readState(
   return { machine: state.finish(), manifest };
 }
 
-type Made = Pick<NewCluster, 'genesis' | 'start'>;
-
-async function makeDirectories(
-  folder: string,
-  { members, clusterName, interrupt }: NewClusterOptions,
-  machine: StateMachine,
-  { last: { term }, membership: { level } }: SnapshotManifest,
-): Promise<Made> {
+async function makeDirectories(folder: string, restore: Restore): Promise<Restored> {
   const directories: DataDirectory[] = [];
   try {
-    for (const { id: nodeId } of members) {
+    for (const { id: nodeId } of restore.members) {
       const options = {
         path: path.join(folder, nodeId),
         nodeId,
@@ -118,78 +102,8 @@ async function makeDirectories(
       };
       directories.push(await openDataDirectory(options));
     }
-    const voters = directories.map(({ identity: { nodeId, incarnation } }) => ({ id: nodeId, incarnation }));
-    const clusterId = randomBytes(16).toString('hex');
-    const genesis = { clusterId, clusterName, voters: voters.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
-    const membership = {
-      ...genesisMembership(genesis).membership,
-      roster: rosterOf(members, genesis),
-      // The new cluster keeps the backup's feature level (format version). A lower level would admit older versions of
-      // Quorate, which may not understand the restored data.
-      ...(level === undefined ? {} : { level }),
-    };
-    return { genesis, start: await fill(directories, genesis, membership, { machine, term }, interrupt) };
+    return await restoreInto(directories, restore);
   } finally {
     await Promise.all(directories.map((directory) => directory.close()));
   }
-}
-
-/**
- * Writes the genesis record (cluster id and first voters), the snapshot and an empty log to each directory. Each log is
- * opened twice. The first open creates the log. The second open finds the snapshot and moves the start of the log past
- * the snapshot's last entry.
- */
-async function fill(
-  directories: readonly DataDirectory[],
-  genesis: Genesis,
-  membership: Membership,
-  { machine, term }: { readonly machine: StateMachine; readonly term: Term },
-  interrupt: AbortSignal | undefined,
-): Promise<SnapshotManifest> {
-  for (const directory of directories) {
-    await directory.saveGenesis(genesis);
-    await (await directory.openLog(membership)).close();
-  }
-  const last = { index: machine.appliedIndex, term };
-  const name = `${last.index}-${randomBytes(4).toString('hex')}`;
-  const writers = directories.map(({ snapshots }) => snapshots.begin(name));
-  const capture = machine.capture();
-  for (const chunk of chunksOf(capture.pages(), SNAPSHOT_CHUNK_BYTES)) {
-    interrupt?.throwIfAborted();
-    if (chunk !== null) await Promise.all(writers.map((writer) => written(writer, chunk)));
-  }
-  const { clusterTimeMs, revision, floor, digest } = capture;
-  const facts = {
-    clusterId: genesis.clusterId,
-    last,
-    term,
-    membership,
-    clusterTimeMs,
-    revision,
-    floor,
-    digest,
-  };
-  const [start] = await Promise.all(writers.map((writer) => writer.finish(facts)));
-  for (const directory of directories) {
-    const { baseIndex } = await directory.openLog(membership);
-    if (baseIndex !== last.index)
-      throw new Error(`a log begins at ${baseIndex} and not behind ${last.index}`);
-    await directory.saveMembership({ index: last.index, membership });
-  }
-  if (start === undefined) throw new Error('a cluster has members');
-  return start;
-}
-
-function rosterOf(members: readonly PeerAddress[], { voters }: Genesis): readonly MemberRecord[] {
-  const addresses = new Map(members.map(({ id, address }) => [id, formatEndpoint(address)]));
-  return voters.map(({ id, incarnation }) => ({
-    id: memberId(id, incarnation),
-    address: addresses.get(id) ?? '',
-  }));
-}
-
-async function written(writer: SnapshotWriter, chunk: Uint8Array): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    writer.write(chunk, (error) => (error === null ? resolve() : reject(error)));
-  });
 }

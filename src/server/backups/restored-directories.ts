@@ -1,0 +1,119 @@
+/**
+ * Turns the state of a backup into the first state of a new cluster, and writes it to that cluster's data directories.
+ * The caller supplies the directories, random bytes and the time of day, so the simulator runs the same code.
+ */
+import type { StateMachine } from '../../kv/index.ts';
+import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
+import { type DataDirectory, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
+import type { SnapshotManifest, SnapshotWriter } from '../../storage/index.ts';
+import type { PeerAddress } from '../../transport/index.ts';
+import { formatEndpoint } from '../../wire/names/endpoints.ts';
+import { memberId } from '../../wire/names/member-id.ts';
+import type { Genesis } from '../../wire/messages/peer-protocol.ts';
+import { genesisMembership } from '../contract/genesis-members.ts';
+import { chunksOf } from '../snapshots/chunks.ts';
+
+export interface Restore {
+  /** The state of the backup. The restore changes it; the caller closes it afterwards. */
+  readonly machine: StateMachine;
+  /** The manifest of the backup. */
+  readonly manifest: Pick<SnapshotManifest, 'last' | 'membership'>;
+  readonly clusterName: string;
+  /** The peer address of each member, which is stored in the membership. */
+  readonly members: readonly PeerAddress[];
+  /** Milliseconds since 1970. The first revision of the new cluster is derived from it. */
+  readonly timeOfDayMs: number;
+  readonly randomBytes: (count: number) => Uint8Array;
+  readonly interrupt?: AbortSignal | undefined;
+}
+
+export interface Restored {
+  readonly genesis: Genesis;
+  /** The manifest of the new cluster's first snapshot. */
+  readonly start: SnapshotManifest;
+}
+
+/** Fills one open, empty directory for each member. The caller closes the directories, and with them their logs. */
+export async function restoreInto(
+  directories: readonly DataDirectory[],
+  restore: Restore,
+): Promise<Restored> {
+  const { machine, manifest, clusterName, members, randomBytes } = restore;
+  const voters = directories.map(({ identity: { nodeId, incarnation } }) => ({ id: nodeId, incarnation }));
+  const clusterId = hex(randomBytes(16));
+  const genesis = { clusterId, clusterName, voters: voters.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
+  const { level } = manifest.membership;
+  const membership = {
+    ...genesisMembership(genesis).membership,
+    roster: rosterOf(members, genesis),
+    // The new cluster keeps the backup's feature level (format version). A lower level would admit older versions of
+    // Quorate, which may not understand the restored data.
+    ...(level === undefined ? {} : { level }),
+  };
+  machine.beginNewCluster();
+  return { genesis, start: await fill(directories, genesis, membership, restore) };
+}
+
+function hex(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('hex');
+}
+
+/**
+ * Writes the genesis record (cluster id and first voters), the snapshot and an empty log to each directory. Each log is
+ * opened twice. The first open creates the log. The second open finds the snapshot and moves the start of the log past
+ * the snapshot's last entry.
+ */
+async function fill(
+  directories: readonly DataDirectory[],
+  genesis: Genesis,
+  membership: Membership,
+  { machine, manifest, randomBytes, interrupt }: Restore,
+): Promise<SnapshotManifest> {
+  for (const directory of directories) {
+    await directory.saveGenesis(genesis);
+    await (await directory.openLog(membership)).close();
+  }
+  const { term } = manifest.last;
+  const last = { index: machine.appliedIndex, term };
+  const name = `${last.index}-${hex(randomBytes(4))}`;
+  const writers = directories.map(({ snapshots }) => snapshots.begin(name));
+  const capture = machine.capture();
+  for (const chunk of chunksOf(capture.pages(), SNAPSHOT_CHUNK_BYTES)) {
+    interrupt?.throwIfAborted();
+    if (chunk !== null) await Promise.all(writers.map((writer) => written(writer, chunk)));
+  }
+  const { clusterTimeMs, revision, floor, digest } = capture;
+  const facts = {
+    clusterId: genesis.clusterId,
+    last,
+    term,
+    membership,
+    clusterTimeMs,
+    revision,
+    floor,
+    digest,
+  };
+  const [start] = await Promise.all(writers.map((writer) => writer.finish(facts)));
+  for (const directory of directories) {
+    const { baseIndex } = await directory.openLog(membership);
+    if (baseIndex !== last.index)
+      throw new Error(`a log begins at ${baseIndex} and not behind ${last.index}`);
+    await directory.saveMembership({ index: last.index, membership });
+  }
+  if (start === undefined) throw new Error('a cluster has members');
+  return start;
+}
+
+function rosterOf(members: readonly PeerAddress[], { voters }: Genesis): readonly MemberRecord[] {
+  const addresses = new Map(members.map(({ id, address }) => [id, formatEndpoint(address)]));
+  return voters.map(({ id, incarnation }) => ({
+    id: memberId(id, incarnation),
+    address: addresses.get(id) ?? '',
+  }));
+}
+
+async function written(writer: SnapshotWriter, chunk: Uint8Array): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
+    writer.write(chunk, (error) => (error === null ? resolve() : reject(error)));
+  });
+}
