@@ -7,6 +7,7 @@ export type { StateCapture } from './state/capture.ts';
 export { ALL_IN_MEMORY, VALUE_BLOCK_BYTES } from './rows/cold-blocks.ts';
 export type { ColdBlock, ColdBlocks, StateMemory } from './rows/cold-blocks.ts';
 export { createStateMachine } from './machine.ts';
+export { FIRST_REVISION_MAX, revisionOfTime } from './state/new-cluster.ts';
 export type * from './contract/operation.ts';
 export { StateRestorer } from './restore.ts';
 export type { StateMachine, TableUses } from './state-machine.ts';

@@ -7,7 +7,7 @@ import type { HistoryInfo } from './history/compaction.ts';
 import { answerFenceQuery } from './fences/fence.ts';
 import { textRange } from './tables/key-text.ts';
 import { answerLeaseQuery } from './leases/lease.ts';
-import { beginNewCluster } from './state/new-cluster.ts';
+import { type Beginning, beginNewCluster } from './state/new-cluster.ts';
 import type { Caller } from './contract/caller.ts';
 import type {
   AnyQuery,
@@ -235,9 +235,9 @@ class Machine implements StateMachine {
     return new Capture(this.#state);
   }
 
-  beginNewCluster(): void {
+  beginNewCluster(beginning: Beginning): void {
     this.#state.unfinished.finish();
-    beginNewCluster(this.#state);
+    beginNewCluster(this.#state, beginning);
   }
 }
 

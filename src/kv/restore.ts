@@ -41,7 +41,7 @@ export class StateRestorer {
         this.#scalars = row;
         break;
       case 'lease':
-        leases.grant(row.id, row.ttlMs, row.deadlineMs, row.caller);
+        leases.grant(row, row.caller);
         break;
       case 'session':
       case 'answered':
@@ -90,7 +90,7 @@ export class StateRestorer {
   #reviveLease(id: bigint): void {
     const { leases } = this.#state.tables;
     if (id === NO_LEASE || leases.find(id) !== null) return;
-    leases.grant(id, 0, 0, 'node');
+    leases.grant({ id, ttlMs: 0, deadlineMs: 0, isInherited: false }, 'node');
     this.#endedLeases.add(id);
   }
 

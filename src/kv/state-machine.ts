@@ -1,5 +1,6 @@
 import type { Caller } from './contract/caller.ts';
 import type { TableUse } from './tables/caller-shares.ts';
+import type { Beginning } from './state/new-cluster.ts';
 import type { StateCapture } from './state/capture.ts';
 import type { ChangeLog, ChangePlace } from './records/changes.ts';
 import type { HistoryInfo } from './history/compaction.ts';
@@ -148,9 +149,9 @@ export interface StateMachine {
 
   /**
    * Turns a state loaded from a backup into the initial state of a new cluster (new-cluster.ts). Never call it in a
-   * running node. Throws if the revision or the log index would overflow.
+   * running node.
    */
-  beginNewCluster(): void;
+  beginNewCluster(beginning: Beginning): void;
 
   /** Frees the values stored on disk. The state machine must not be used afterwards. */
   close(): void;

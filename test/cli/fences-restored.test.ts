@@ -13,7 +13,7 @@ const LINE = lineOf('lock', LOCK);
 
 const fenced = (current: number) => ({ code: 'FENCED', details: { current } });
 
-test('a backup keeps all fences, and no token of the old cluster is valid after the new one has granted another', async () => {
+test('a backup keeps all fences, and no token of the old cluster is valid in the new one', async () => {
   await using old = await startCluster({ nodes: 1 });
   const db = await old.connect();
   await db.fences.set('jobs/', { lock: LOCK });
@@ -46,12 +46,12 @@ test('a backup keeps all fences, and no token of the old cluster is valid after 
   const other = await fresh.connect();
 
   const write = (token: number) => other.put('jobs/state', 'new', { fence: { lock: LOCK, token } });
-  await expect(other.put('jobs/state', 'no token')).rejects.toMatchObject(fenced(before));
-  await expect(other.delete({ prefix: 'jobs/' })).rejects.toMatchObject(fenced(before));
-  await expect(write(later)).rejects.toMatchObject(fenced(before));
+  await expect(other.put('jobs/state', 'no token')).rejects.toMatchObject(fenced(0));
+  await expect(other.delete({ prefix: 'jobs/' })).rejects.toMatchObject(fenced(0));
+  await expect(write(later)).rejects.toMatchObject(fenced(0));
   const next = await takeTicket(fresh);
   expect(next, 'above whatever the old cluster can have granted').toBeGreaterThan(later);
-  await write(before);
+  await expect(write(before)).rejects.toMatchObject(fenced(0));
   await leave(fresh, before);
   await expect(write(before)).rejects.toMatchObject(fenced(next));
   expect(await other.verify({ lock: LOCK, token: before })).toEqual({ holds: false, current: next });

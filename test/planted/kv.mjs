@@ -174,9 +174,8 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     also: [
       {
         file: 'src/kv/fences/fence.ts',
-        find: 'return first?.startsWith(line) === true ? records.createRevision(records.rowOf(first)) : null;',
-        replace:
-          'return first?.startsWith(line) === true ? records.read(records.rowOf(first), textBytes(first)).modRevision : null;',
+        find: 'const token = records.createRevision(records.rowOf(first));',
+        replace: 'const token = records.read(records.rowOf(first), textBytes(first)).modRevision;',
       },
     ],
     finder: { simulator: { minutes: 0.1, extras: 'never' } },
@@ -203,9 +202,9 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
       },
       {
         file: 'src/kv/state/new-cluster.ts',
-        find: "state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision });",
+        find: "state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision, origin });",
         replace: `for (const { prefix } of fences.list()) fences.remove(keyText(prefix));
-  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision });`,
+  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision, origin });`,
       },
     ],
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },
@@ -305,9 +304,49 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
   {
     name: 'kv-restore-repeats-revisions',
     harm: 'A restored cluster continues the revisions of the old one. A token or revision from after the backup is used again for another write.',
-    file: 'src/kv/state/new-cluster.ts',
-    find: 'const revision = state.revision + REVISIONS_SKIPPED;',
-    replace: 'const revision = state.revision;',
+    file: 'src/server/backups/restored-directories.ts',
+    find: 'if (isClockPlausible) return ofTime;',
+    replace: 'if (isClockPlausible) return old + 1;',
+    finder: { test: 'test/unit/server/backups/restoring.test.ts' },
+  },
+  {
+    name: 'kv-restore-constant-jump',
+    harm: 'Two restores of one backup issue the same revisions and tokens.',
+    file: 'src/server/backups/restored-directories.ts',
+    find: 'if (isClockPlausible) return ofTime;',
+    replace: 'if (isClockPlausible) return old + 1e12;',
+    finder: { test: 'test/unit/server/backups/restoring.test.ts' },
+  },
+  {
+    name: 'kv-restore-repeats-ids',
+    harm: 'A restored cluster generates the lease ids of the old one. A client renews or revokes the lease of another.',
+    file: 'src/kv/entry/progress.ts',
+    find: 'let id = this.#origin.idOffset + (BigInt',
+    replace: 'let id = (BigInt',
+    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+  },
+  {
+    name: 'kv-restore-accepts-old-token',
+    harm: 'A token that was replaced after the backup is valid again in the restored cluster.',
+    file: 'src/kv/fences/fence.ts',
+    find: 'return token > state.origin.revision ? token : null;',
+    replace: 'return token;',
+    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+  },
+  {
+    name: 'kv-restore-ends-leases-at-once',
+    harm: 'A restored cluster gives a lock away while its holder in the old cluster still counts on its lease.',
+    file: 'src/kv/leases/lease-table.ts',
+    find: 'this.renew(id, clusterTimeMs + row.ttlMs);',
+    replace: 'this.renew(id, clusterTimeMs);',
+    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+  },
+  {
+    name: 'kv-restore-renews-old-leases',
+    harm: 'A lease that had ended after the backup can be renewed in the restored cluster, and blocks its lock for ever.',
+    file: 'src/kv/leases/lease.ts',
+    find: 'return lease?.isInherited === true ? null : lease;',
+    replace: 'return lease;',
     finder: { test: 'test/unit/kv/new-cluster.test.ts' },
   },
   {

@@ -138,6 +138,13 @@ function addRestore(parent: Command, io: Io, interruptible: RunInterruptible): v
       callFlag('--cluster <NAME>', 'name of the new cluster, as for quorate start').default('restored'),
     )
     .addOption(
+      callFlag(
+        '--bump-revision <N>',
+        "begin at least N revisions above the snapshot; needed only if the clock gives no revision above the snapshot's",
+        wholeNumber(1),
+      ),
+    )
+    .addOption(
       flag(
         '-o <FORMAT>',
         'table, json or raw; default: table on a terminal, else raw',
@@ -180,10 +187,13 @@ directories remain, restore the one with the highest term, then the highest inde
 exit code 7.`;
 
 const RESTORE_HELP = `
-A restore preserves every key with its value, revisions and version, and therefore the fencing tokens. These change:
-  revisions   continue 10^12 above the snapshot's, so that no revision issued by the old cluster is reused
-  history     begins at the restore; reads of older revisions fail with COMPACTED
-  leases      keep their ids, and get their full time to live again when the cluster first starts
+A restore preserves every key with its value, revisions and version. These change:
+  revisions   begin at the number of microseconds since 2026, so above all that the old cluster or an earlier
+              restore has issued. The clock of this machine must be right
+  tokens      from before the restore are refused with FENCED
+  history     begins at the restore; reads and watches of older revisions fail with COMPACTED
+  leases      live for their full time to live once more, and cannot be renewed. Then their keys are deleted and
+              their locks are free. To keep such a key, put it again with a new lease or none
   sessions    are closed; clients of the old cluster must connect again
 The old and the new cluster reject each other's nodes and clients.
 

@@ -26,13 +26,13 @@ export async function restoreSnapshot(
   out: Output,
   stderr: Writable,
   file: string,
-  { peers: members, output, cluster }: RestoreFlags,
+  { peers: members, output, cluster, bumpRevision }: RestoreFlags,
   interrupt: AbortSignal,
 ): Promise<void> {
   const clusterName = parsed('--cluster', name, cluster);
   const places = parsed('--peers', peers, members);
   const ids = places.map(({ id }) => id);
-  const options = { backup: file, output, clusterName, members: places, interrupt };
+  const options = { backup: file, output, clusterName, members: places, bumpRevision, interrupt };
   const made = await makeNewCluster(options).catch(notMade);
   const { genesis, start, directories } = made;
   await out.many(
@@ -68,5 +68,6 @@ export interface RestoreFlags {
   readonly peers: string;
   readonly output: string;
   readonly cluster: string;
+  readonly bumpRevision?: number;
   readonly o?: OutputFormat;
 }

@@ -5,7 +5,7 @@ import { type Call, headerOf } from '../contract/call.ts';
 import { EtcdError, GRPC } from '../contract/status.ts';
 import { changes } from '../link/changes.ts';
 import { execute } from './kv/kv.ts';
-import { enter, firstOf, leave, type Place, rangeOfLine, untilFirst } from './line.ts';
+import { enter, firstOf, isValid, leave, type Place, rangeOfLine, untilFirst } from './line.ts';
 import { keyValue } from './kv/ranges.ts';
 
 type Response<Type> = Promise<Draft<MessageOf<Type>>>;
@@ -25,7 +25,13 @@ export async function proclaim(
   { leader, value }: MessageOf<typeof schema.ProclaimRequest>,
   call: Call,
 ): Response<typeof schema.ProclaimResponse> {
-  return { header: headerOf(call, await setValue(required(leader), value, call)) };
+  const place = required(leader);
+  if (!(await isValid(place, call))) throw notLeader();
+  return { header: headerOf(call, await setValue(place, value, call)) };
+}
+
+function notLeader(): EtcdError {
+  return new EtcdError(GRPC.UNKNOWN, 'election: not leader');
 }
 
 async function setValue(
@@ -44,7 +50,7 @@ async function setValue(
     },
     call,
   );
-  if (!reply.succeeded) throw new EtcdError(GRPC.UNKNOWN, 'election: not leader');
+  if (!reply.succeeded) throw notLeader();
   return reply;
 }
 

@@ -1,15 +1,13 @@
 /** Implements etcd's `Lease` service. etcd measures a lease's TTL in seconds, and Quorate in milliseconds. */
-import { QuorateError } from '../../wire/errors.ts';
-import { fromFailure } from '../../wire/failures.ts';
-import type { LeaseInfo, LeaseQuery, LeaseResult } from '../../kv/contract/operation.ts';
+import type { LeaseInfo } from '../../kv/contract/operation.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lease.ts';
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
+import { type Answer, ask } from './ask.ts';
 import { Failure } from './failure.ts';
 import { execute } from './kv/kv.ts';
 import { sortedInSteps } from './kv/long-lists.ts';
-import { hasType } from './kv/has-type.ts';
 
 /** Minimum TTL in seconds. As in etcd, a shorter TTL is raised to this value without an error. */
 const TTL_MIN = 2;
@@ -105,7 +103,7 @@ export async function list(
   const leases: LeaseInfo[] = [];
   let after: bigint | null = null;
   for (;;) {
-    const { result, ...answer }: LeaseAnswer<'leaseList'> = await ask(
+    const { result, ...answer }: Answer<'leaseList'> = await ask(
       'leaseList',
       { type: 'leaseList', after, limit: 0 },
       call,
@@ -116,27 +114,4 @@ export async function list(
     const inOrder = await sortedInSteps(leases, (one, other) => one.remainingMs - other.remainingMs, call);
     return { header: headerOf(call, answer), leases: inOrder.map(({ id }) => ({ ID: id })) };
   }
-}
-
-interface LeaseAnswer<Type extends LeaseResult['type']> {
-  readonly result: Extract<LeaseResult, { type: Type }>;
-  readonly revision: number;
-  readonly term: number;
-}
-
-async function ask<Type extends LeaseResult['type']>(
-  type: Type,
-  query: LeaseQuery,
-  { link, timeoutMs }: Call,
-): Promise<LeaseAnswer<Type>> {
-  const { result, revision, term } = await link.read({
-    type: 'read',
-    timeoutMs,
-    level: 'linearizable',
-    minRevision: 0,
-    query,
-  });
-  if (result.type === 'failure') throw fromFailure(result.failure);
-  if (hasType(result, type)) return { result, revision, term };
-  throw new QuorateError('INTERNAL', `${type} was answered with ${result.type}`);
 }

@@ -11,8 +11,9 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import { KeyValue, RangeRequest, type RangeResponse } from '../schema/kv.ts';
 import type { Call } from '../contract/call.ts';
-import { EtcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
 import { changes } from '../link/changes.ts';
+import { ask } from './ask.ts';
 import { execute } from './kv/kv.ts';
 import { grant } from './leases.ts';
 import { readRange } from './kv/range.ts';
@@ -32,7 +33,7 @@ export type Found = Draft<MessageOf<typeof KeyValue>>;
 
 /**
  * Joins the wait queue of a lock or election by creating a key for the lease. If that key already exists, returns its
- * existing position and value.
+ * existing position and value. A key from a backup is refused, like a new key for a lease from a backup.
  */
 export async function enter(
   { name, lease: given, value }: { readonly name: Bytes; readonly lease: bigint; readonly value: Bytes },
@@ -56,7 +57,14 @@ export async function enter(
   const [result] = results;
   const known = result?.type === 'scan' ? result.records[0] : undefined;
   const place = { name, key, rev: known?.createRevision ?? revision, lease };
+  if (known !== undefined && !(await isValid(place, call))) throw etcdError('leaseNotFound');
   return { place, value: known?.value ?? value };
+}
+
+/** Whether the waiter's key still exists, and was created in this cluster and not restored from a backup. */
+export async function isValid({ key, rev }: Place, call: Call): Promise<boolean> {
+  const { result } = await ask('fenceVerify', { type: 'fenceVerify', line: key, token: rev }, call);
+  return result.holds;
 }
 
 /** Waits until the waiter's key (`place`) is first in the wait queue. On failure, deletes the key and rejects. */

@@ -9,7 +9,8 @@
  *   ~lock/nightly#0000000000000057   waits
  *
  * A write that carries a token takes effect only if it is the current holder's token. A key prefix can be fenced: then
- * every write under that prefix must carry a token.
+ * every write under that prefix must carry a token. A cluster that was restored from a backup accepts only the tokens
+ * that it has issued itself.
  */
 import type { Caller } from './caller.ts';
 import type { Bytes, Revision } from './record.ts';

@@ -13,6 +13,15 @@ export interface ScalarsRow {
   readonly clusterTimeMs: number;
   readonly revision: Revision;
   readonly floor: Revision;
+  readonly origin: Origin;
+}
+
+/** What a cluster fixes when it begins, by founding or by a restore (new-cluster.ts). */
+export interface Origin {
+  /** The revision at which the cluster began. It has issued every higher fencing token, and no other. */
+  readonly revision: Revision;
+  /** Added to each generated lease or session id, so that two restores of one backup generate different ids. */
+  readonly idOffset: bigint;
 }
 
 /**
@@ -26,6 +35,8 @@ export interface TableRows {
     readonly id: bigint;
     readonly ttlMs: number;
     readonly deadlineMs: number;
+    /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
+    readonly isInherited: boolean;
     readonly caller: Caller;
   };
   readonly sessions: SessionRow | AnsweredRow;

@@ -7,12 +7,13 @@ import type { Caller } from '../contract/caller.ts';
 import { type Lanes, Murmur128, writeLanes } from './murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
 import type { ReplyBytes } from './reply-bytes.ts';
+import type { Origin } from '../contract/state-row.ts';
 
 /**
  * The version of the state digest's format. Increase it with every change to what is hashed. Nodes compare their
  * digests only if they have the same version.
  */
-export const STATE_DIGEST_FORMAT = 2;
+export const STATE_DIGEST_FORMAT = 3;
 
 const SEEDS = {
   scalars: 0,
@@ -23,11 +24,12 @@ const SEEDS = {
   lease: 5,
   fence: 6,
   caller: 7,
+  inheritedLease: 8,
 } as const;
 
 /** Size of a record's hashed numbers: createRevision, modRevision and version as float64, and lease as int64. */
 const RECORD_NUMBERS_BYTES = 32;
-const SCALARS_BYTES = 24;
+const SCALARS_BYTES = 40;
 /** Size of what is hashed for a deletion: the hash of the deleted record, and the revision of the deletion. */
 const REMOVAL_BYTES = 24;
 
@@ -104,17 +106,24 @@ export class FenceHasher {
 
 const LEASE_BYTES: number = 24 + LANES_BYTES;
 
+export interface LeaseFields {
+  readonly id: bigint;
+  readonly ttlMs: number;
+  readonly deadlineMs: number;
+  readonly isInherited: boolean;
+}
+
 export class LeaseHasher {
   readonly #murmur = new Murmur128();
   readonly #numbers = new DataView(new ArrayBuffer(LEASE_BYTES));
 
   /** Returns the hash of a lease. The result is overwritten by the next call. */
-  hash(id: bigint, ttlMs: number, deadlineMs: number, caller: Lanes): Lanes {
+  hash({ id, ttlMs, deadlineMs, isInherited }: LeaseFields, caller: Lanes): Lanes {
     this.#numbers.setBigInt64(0, id, true);
     this.#numbers.setFloat64(8, ttlMs, true);
     this.#numbers.setFloat64(16, deadlineMs, true);
     writeLanes(this.#numbers, 24, caller);
-    this.#murmur.start(SEEDS.lease);
+    this.#murmur.start(isInherited ? SEEDS.inheritedLease : SEEDS.lease);
     this.#murmur.absorb(this.#numbers, 0, LEASE_BYTES);
     return this.#murmur;
   }
@@ -161,11 +170,18 @@ export class SessionHasher {
   }
 }
 
-export function hashScalars(revision: Revision, clusterTimeMs: number, floor: Revision): Lanes {
+export function hashScalars(
+  revision: Revision,
+  clusterTimeMs: number,
+  floor: Revision,
+  origin: Origin,
+): Lanes {
   const numbers = new DataView(new ArrayBuffer(SCALARS_BYTES));
   numbers.setFloat64(0, revision, true);
   numbers.setFloat64(8, clusterTimeMs, true);
   numbers.setFloat64(16, floor, true);
+  numbers.setFloat64(24, origin.revision, true);
+  numbers.setBigInt64(32, origin.idOffset, true);
   const murmur = new Murmur128();
   murmur.start(SEEDS.scalars);
   murmur.absorb(numbers, 0, SCALARS_BYTES);

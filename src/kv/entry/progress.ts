@@ -6,7 +6,7 @@ import { invariant } from '../contract/assert.ts';
 import type { Caller } from '../contract/caller.ts';
 import type { Revision } from '../contract/operation.ts';
 import type { Request } from '../contract/request.ts';
-import type { ScalarsRow } from '../contract/state-row.ts';
+import type { Origin, ScalarsRow } from '../contract/state-row.ts';
 import type { ValueWanted } from '../rows/value-blocks.ts';
 
 /** The revision of an empty store. Its first write makes revision 2. */
@@ -29,6 +29,7 @@ export class Progress {
   #appliedIndex = 0;
   #clusterTimeMs = 0;
   #revision: Revision = EMPTY_STORE;
+  #origin: Origin = { revision: EMPTY_STORE, idOffset: 0n };
   #changed = false;
   #term = 0;
   #ordinal = 0;
@@ -43,6 +44,10 @@ export class Progress {
 
   get clusterTimeMs(): number {
     return this.#clusterTimeMs;
+  }
+
+  get origin(): Origin {
+    return this.#origin;
   }
 
   /** The term of the entry that is being applied. */
@@ -126,13 +131,14 @@ export class Progress {
    * taken (clients may choose their own ids), returns the next free id.
    */
   madeId(isTaken: (id: bigint) => boolean): bigint {
-    let id = (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
+    let id = this.#origin.idOffset + (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
     while (isTaken(id)) id += 1n;
     return id;
   }
 
-  /** Restores the applied index, cluster time and revision from a snapshot. Call it after the tables are filled. */
-  restore({ appliedIndex, clusterTimeMs, revision }: ScalarsRow): void {
+  /** Restores the numbers of this class from a snapshot. Call it after the tables are filled. */
+  restore({ appliedIndex, clusterTimeMs, revision, origin }: ScalarsRow): void {
+    this.#origin = origin;
     this.#appliedIndex = appliedIndex;
     this.#clusterTimeMs = clusterTimeMs;
     this.#revision = revision;

@@ -57,11 +57,16 @@ function holds(state: FenceState, { line, token }: Fence): boolean {
   return tokenOf(state, keyText(line)) === token;
 }
 
-/** Returns the fencing token of the lock's current holder; null if the lock is free. */
+/**
+ * Returns the fencing token of the lock's current holder. Returns null if the lock is free, or if its first ticket comes
+ * from a backup: the old cluster may have given the lock to another program after the backup.
+ */
 function tokenOf(state: FenceState, line: string): Revision | null {
   const { records } = state.tables;
   const [first] = records.keys({ start: line, end: null }, false, 1);
-  return first?.startsWith(line) === true ? records.createRevision(records.rowOf(first)) : null;
+  if (first?.startsWith(line) !== true) return null;
+  const token = records.createRevision(records.rowOf(first));
+  return token > state.origin.revision ? token : null;
 }
 
 export function performFenceOperation(state: FenceState, operation: FenceOperation): Reply {

@@ -11,7 +11,7 @@ import { NO_LEASE } from '../contract/lease-operation.ts';
 import type { Lanes } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';
-import { LeaseHasher } from '../digest/state-hash.ts';
+import { type LeaseFields, LeaseHasher } from '../digest/state-hash.ts';
 import type { TableRows } from '../contract/state-row.ts';
 
 /** Maximum number of leases; the same on every node. Each lease takes about 500 bytes of memory. */
@@ -21,6 +21,8 @@ export interface Lease {
   readonly id: bigint;
   readonly ttlMs: number;
   readonly deadlineMs: number;
+  /** True if the lease comes from a backup. It cannot be renewed, and no key can be attached to it. */
+  readonly isInherited: boolean;
   /** The identity and quota usage of the client that the lease was granted to. */
   readonly owner: Readonly<Share>;
   readonly keys: ReadonlySet<string>;
@@ -28,6 +30,7 @@ export interface Lease {
 
 interface Row extends Lease, Capturable {
   deadlineMs: number;
+  isInherited: boolean;
   readonly owner: Share;
   hash: Lanes;
   readonly keys: Set<string>;
@@ -53,11 +56,12 @@ export class LeaseTable {
   }
 
   /** Adds a lease. `id` must not be in use. */
-  grant(id: bigint, ttlMs: number, deadlineMs: number, caller: Caller): void {
+  grant(lease: LeaseFields, caller: Caller): void {
+    const { id, ttlMs, deadlineMs, isInherited } = lease;
     const owner = this.shares.add(caller);
-    const hash = this.#hashOf(id, ttlMs, deadlineMs, owner);
+    const hash = this.#hashOf(lease, owner);
     const { capture } = this.captured;
-    this.#rows.set(id, { id, ttlMs, deadlineMs, owner, hash, keys: new Set(), capture });
+    this.#rows.set(id, { id, ttlMs, deadlineMs, isInherited, owner, hash, keys: new Set(), capture });
     this.#order.insert(id);
     this.#deadlines.set(id, deadlineMs);
     this.digest.add(hash);
@@ -68,9 +72,17 @@ export class LeaseTable {
     this.captured.changes(row);
     this.digest.subtract(row.hash);
     row.deadlineMs = deadlineMs;
-    row.hash = this.#hashOf(id, row.ttlMs, deadlineMs, row.owner);
+    row.hash = this.#hashOf(row, row.owner);
     this.digest.add(row.hash);
     this.#deadlines.set(id, deadlineMs);
+  }
+
+  /** Marks a lease as coming from a backup, and gives it its full time to live from `clusterTimeMs` on. */
+  inherit(id: bigint, clusterTimeMs: number): void {
+    const row = this.#row(id);
+    this.captured.changes(row);
+    row.isInherited = true;
+    this.renew(id, clusterTimeMs + row.ttlMs);
   }
 
   /** Removes the lease from the table. The calling code must then delete the lease's keys. */
@@ -124,12 +136,12 @@ export class LeaseTable {
     return row;
   }
 
-  #hashOf(id: bigint, ttlMs: number, deadlineMs: number, owner: Share): Lanes {
-    const { a, b, c, d } = this.#hasher.hash(id, ttlMs, deadlineMs, owner.hash);
+  #hashOf(lease: LeaseFields, owner: Share): Lanes {
+    const { a, b, c, d } = this.#hasher.hash(lease, owner.hash);
     return { a, b, c, d };
   }
 }
 
-function rowsOf({ id, ttlMs, deadlineMs, owner }: Lease): readonly TableRows['leases'][] {
-  return [{ type: 'lease', id, ttlMs, deadlineMs, caller: owner.caller }];
+function rowsOf({ id, ttlMs, deadlineMs, isInherited, owner }: Lease): readonly TableRows['leases'][] {
+  return [{ type: 'lease', id, ttlMs, deadlineMs, isInherited, caller: owner.caller }];
 }

@@ -21,10 +21,19 @@ type LeaseState = StateWith<{ readonly leases: LeaseTable; readonly records: Rec
  * Returns the lease, or null if it does not exist. If access rules restrict the client (`isConfined`), the leases of
  * other clients are treated as nonexistent.
  */
-export function findLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): Lease | null {
+function findLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): Lease | null {
   const lease = state.tables.leases.find(id);
   if (lease === null || !state.isConfined) return lease;
   return state.caller === lease.owner.caller ? lease : null;
+}
+
+/**
+ * Returns the lease if the client may renew it and attach keys to it; otherwise null. A lease from a backup counts as
+ * ended here, because it may have ended in the old cluster. It can still be inspected and revoked.
+ */
+export function findLivingLease(state: StateWith<{ readonly leases: LeaseTable }>, id: bigint): Lease | null {
+  const lease = findLease(state, id);
+  return lease?.isInherited === true ? null : lease;
 }
 
 export function performLeaseOperation(
@@ -53,12 +62,15 @@ function grant(state: LeaseState, chosen: bigint, ttlMs: number): Reply {
   if (leases.find(lease) !== null) return fail(state, { code: 'LEASE_EXISTS', lease });
   const refusal = leases.shares.refusal('TOO_MANY_LEASES', state);
   if (refusal !== null) return fail(state, refusal);
-  leases.grant(lease, ttlMs, state.clusterTimeMs + ttlMs, state.caller);
+  leases.grant(
+    { id: lease, ttlMs, deadlineMs: state.clusterTimeMs + ttlMs, isInherited: false },
+    state.caller,
+  );
   return { type: 'leaseGrant', revision: state.revision, lease, ttlMs };
 }
 
 function renew(state: LeaseState, id: bigint): number {
-  const lease = findLease(state, id);
+  const lease = findLivingLease(state, id);
   if (lease === null) return 0;
   state.tables.leases.renew(id, state.clusterTimeMs + lease.ttlMs);
   return lease.ttlMs;

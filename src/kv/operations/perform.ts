@@ -6,7 +6,7 @@ import { isInt64, parseCounter, printCounter } from '../records/counter.ts';
 import { barrierTo, performFenceOperation } from '../fences/fence.ts';
 import { keyText, textBytes, textRange, type TextRange } from '../tables/key-text.ts';
 import { NO_LEASE } from '../contract/lease-operation.ts';
-import { findLease, performLeaseOperation } from '../leases/lease.ts';
+import { findLivingLease, performLeaseOperation } from '../leases/lease.ts';
 import type {
   Bytes,
   CompactOperation,
@@ -133,7 +133,7 @@ function put(
   const current = readsCurrent && row !== undefined ? currentOf(state, row, key, returnPrevious) : null;
   if (!allHold(conditions, current)) return conflict(state, row, key);
   const lease = wanted === 'keep' ? leaseOf(records, row) : wanted;
-  if (wanted !== 'keep' && wanted !== NO_LEASE && findLease(state, wanted) === null) {
+  if (wanted !== 'keep' && wanted !== NO_LEASE && findLivingLease(state, wanted) === null) {
     return fail(state, { code: 'LEASE_NOT_FOUND', lease: wanted });
   }
   const written = value === 'keep' ? valueOf(records, row) : value;

@@ -7,7 +7,7 @@ import { invariant } from '../contract/assert.ts';
 import { CapturedPast } from './captured-past.ts';
 import type { Revision } from '../contract/operation.ts';
 import { STEP_COST } from '../tables/row-page.ts';
-import type { ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
+import type { Origin, ScalarsRow, StateRow, TableRows } from '../contract/state-row.ts';
 import type { State, Tables } from './state.ts';
 import type { Unfinished } from '../entry/unfinished-entry.ts';
 
@@ -42,6 +42,7 @@ export class Capture implements StateCapture {
   readonly revision: Revision;
   readonly floor: Revision;
   readonly digest: string;
+  readonly #origin: Origin;
   readonly #tables: Tables;
   readonly #unfinished: Unfinished;
   readonly #past: CapturedPast;
@@ -61,6 +62,7 @@ export class Capture implements StateCapture {
     this.revision = state.revision;
     this.floor = history.floor;
     this.digest = state.digest();
+    this.#origin = state.origin;
     this.#tables = state.tables;
     this.#unfinished = state.unfinished;
   }
@@ -69,7 +71,8 @@ export class Capture implements StateCapture {
     invariant(!this.#isGiven, 'the rows of a capture are given once');
     this.#isGiven = true;
     const { appliedIndex, clusterTimeMs, revision, floor } = this;
-    const scalars: ScalarsRow = { type: 'scalars', appliedIndex, clusterTimeMs, revision, floor };
+    const origin = this.#origin;
+    const scalars: ScalarsRow = { type: 'scalars', appliedIndex, clusterTimeMs, revision, floor, origin };
     const captured: CapturedTables = {
       leases: this.#tables.leases.captured.pages(costMax),
       sessions: this.#tables.sessions.captured.pages(costMax),

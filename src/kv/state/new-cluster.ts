@@ -1,38 +1,49 @@
 /**
  * Prepares the state of a cluster that is restored from a backup. The old cluster may have kept running after the
- * backup was taken, and the new cluster must not reuse any of its revisions or ids. So the revision and the log index,
- * from which lease and session ids are derived, both jump far ahead:
+ * backup was taken, and the same backup may have been restored before. The new cluster knows nothing of either:
  *
- *   counter     jump     equivalent to                               successive restores before it overflows
- *   revision    10^12    four months of 100,000 changes per second   9,000
- *   log index   10^10    four months of 1,000 entries per second     800
- *
- * Records keep their revisions. All history is compacted, because the changes made after the backup are missing. Leases
- * get their full time to live again, so that their holders have time to find the new cluster. Sessions are closed,
- * because the outcome of their writes in the old cluster is unknown.
+ *   revisions   begin at the number of microseconds since 2026. No cluster makes a million revisions per second, so
+ *               with correct clocks this is above every revision issued before. Records keep their revisions.
+ *   tokens      are refused up to that revision (fence.ts): the old cluster may have replaced any of them.
+ *   ids         of leases and sessions get an offset that is derived from the new cluster id.
+ *   leases      get their full time to live once more, and cannot be renewed. So an old ticket keeps the next holder
+ *               waiting until its owner must have noticed the loss, and then disappears.
+ *   history     is compacted, because the changes made after the backup are missing.
+ *   sessions    are closed, because the outcome of their writes in the old cluster is unknown.
  */
 import { invariant } from '../contract/assert.ts';
+import type { Revision } from '../contract/operation.ts';
 import type { State } from './state.ts';
 
-export const REVISIONS_SKIPPED = 1_000_000_000_000;
-export const ENTRIES_SKIPPED = 10_000_000_000;
-/**
- * Upper limit for log indexes. A generated lease or session id has 63 bits: 43 for the log index, and 20 for the
- * request's position in its entry (`State.madeId`).
- */
-const INDEX_MAX = 2 ** 43;
+/** 2026-01-01T00:00:00Z, in milliseconds since 1970. */
+const REVISION_EPOCH_MS = 1_767_225_600_000;
+/** The highest revision at which a cluster may begin. It leaves 10^15 revisions below 2^53; clocks reach it in 2279. */
+export const FIRST_REVISION_MAX = 8e15;
+/** The offset of generated ids has 62 bits. So ids stay positive 64-bit integers up to log index 2^42. */
+const ID_OFFSET_BITS = 62;
 
-export function beginNewCluster(state: State): void {
+/** Returns the first revision of a cluster that is restored at this time, given in milliseconds since 1970. */
+export function revisionOfTime(timeOfDayMs: number): Revision {
+  return Math.floor((timeOfDayMs - REVISION_EPOCH_MS) * 1_000);
+}
+
+export interface Beginning {
+  /** The first revision of the new cluster: above the state's, and at most `FIRST_REVISION_MAX`. */
+  readonly revision: Revision;
+  /** The id of the new cluster, in hexadecimal. */
+  readonly clusterId: string;
+}
+
+export function beginNewCluster(state: State, { revision, clusterId }: Beginning): void {
   const { leases, sessions, history } = state.tables;
   const { clusterTimeMs } = state;
-  const revision = state.revision + REVISIONS_SKIPPED;
-  const appliedIndex = state.appliedIndex + ENTRIES_SKIPPED;
-  invariant(Number.isSafeInteger(revision) && appliedIndex < INDEX_MAX, 'there are numbers left to skip');
+  invariant(revision > state.revision && revision <= FIRST_REVISION_MAX, 'a new cluster has new revisions');
+  // The new log begins behind a snapshot, and a snapshot covers at least one entry.
+  const appliedIndex = Math.max(1, state.appliedIndex);
+  const origin = { revision, idOffset: BigInt.asUintN(ID_OFFSET_BITS, BigInt(`0x${clusterId}`)) };
   for (const id of sessions.due(Number.POSITIVE_INFINITY, sessions.size)) sessions.close(id);
-  for (const id of leases.idsAfter(null, leases.size)) {
-    leases.renew(id, clusterTimeMs + (leases.find(id)?.ttlMs ?? 0));
-  }
-  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision });
+  for (const id of leases.idsAfter(null, leases.size)) leases.inherit(id, clusterTimeMs);
+  state.restore({ type: 'scalars', appliedIndex, clusterTimeMs, revision, floor: revision, origin });
   history.compact(revision);
   history.cleanUp(Number.POSITIVE_INFINITY);
 }

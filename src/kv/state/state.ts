@@ -73,14 +73,14 @@ export class State extends Progress {
   }
 
   /**
-   * Returns the hash of the state: all tables, the revision, the replicated clock and the oldest readable revision. The
-   * applied index is left out, so a no-op entry does not change the hash.
+   * Returns the hash of the state: all tables, the revision, the replicated clock, the oldest readable revision and the
+   * origin. The applied index is left out, so a no-op entry does not change the hash.
    */
   digest(): string {
     const all = new SetDigest();
     const tables: readonly Table[] = Object.values(this.tables);
     for (const table of tables) all.add(table.digest);
-    all.add(hashScalars(this.revision, this.clusterTimeMs, this.tables.history.floor));
+    all.add(hashScalars(this.revision, this.clusterTimeMs, this.tables.history.floor, this.origin));
     return all.print();
   }
 }

@@ -30,6 +30,8 @@ export interface NewClusterOptions {
    * the nodes find each other even if their settings list fewer peers.
    */
   readonly members: readonly PeerAddress[];
+  /** The new cluster begins at least this many revisions above the backup, whatever the time of day is. */
+  readonly bumpRevision?: number | undefined;
   /** Aborting this signal stops the restore and deletes everything that it has created. */
   readonly interrupt?: AbortSignal;
 }

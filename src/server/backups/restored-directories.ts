@@ -2,11 +2,12 @@
  * Turns the state of a backup into the first state of a new cluster, and writes it to that cluster's data directories.
  * The caller supplies the directories, random bytes and the time of day, so the simulator runs the same code.
  */
-import type { StateMachine } from '../../kv/index.ts';
+import { FIRST_REVISION_MAX, type Revision, revisionOfTime, type StateMachine } from '../../kv/index.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import { type DataDirectory, SNAPSHOT_CHUNK_BYTES } from '../../storage/index.ts';
 import type { SnapshotManifest, SnapshotWriter } from '../../storage/index.ts';
 import type { PeerAddress } from '../../transport/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId } from '../../wire/names/member-id.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
@@ -23,6 +24,8 @@ export interface Restore {
   readonly members: readonly PeerAddress[];
   /** Milliseconds since 1970. The first revision of the new cluster is derived from it. */
   readonly timeOfDayMs: number;
+  /** The new cluster begins at least this many revisions above the backup, whatever the time of day is. */
+  readonly bumpRevision?: number | undefined;
   readonly randomBytes: (count: number) => Uint8Array;
   readonly interrupt?: AbortSignal | undefined;
 }
@@ -33,7 +36,10 @@ export interface Restored {
   readonly start: SnapshotManifest;
 }
 
-/** Fills one open, empty directory for each member. The caller closes the directories, and with them their logs. */
+/**
+ * Fills one open, empty directory for each member. The caller closes the directories, and with them their logs. Rejects
+ * with INVALID_ARGUMENT if the time of day or `bumpRevision` gives no usable revision.
+ */
 export async function restoreInto(
   directories: readonly DataDirectory[],
   restore: Restore,
@@ -50,8 +56,28 @@ export async function restoreInto(
     // Quorate, which may not understand the restored data.
     ...(level === undefined ? {} : { level }),
   };
-  machine.beginNewCluster();
+  machine.beginNewCluster({ revision: firstRevision(restore), clusterId });
   return { genesis, start: await fill(directories, genesis, membership, restore) };
+}
+
+function firstRevision({ machine: { revision: old }, timeOfDayMs, bumpRevision }: Restore): Revision {
+  const ofTime = revisionOfTime(timeOfDayMs);
+  const isClockPlausible = ofTime > old && ofTime <= FIRST_REVISION_MAX;
+  if (bumpRevision !== undefined) {
+    const bumped = old + bumpRevision;
+    if (bumped <= FIRST_REVISION_MAX) return isClockPlausible ? Math.max(ofTime, bumped) : bumped;
+    const message = `--bump-revision must be at most ${FIRST_REVISION_MAX - old} for this snapshot, not ${bumpRevision}`;
+    throw new QuorateError('INVALID_ARGUMENT', message);
+  }
+  if (isClockPlausible) return ofTime;
+  const flaw = ofTime > old ? 'too high' : `not above the snapshot's revision ${old}`;
+  const message =
+    `this machine's clock says ${new Date(timeOfDayMs).toISOString()}, so the new cluster would begin at ` +
+    `revision ${ofTime}, which is ${flaw}`;
+  const hint =
+    'set the clock. If it is right, pass --bump-revision N, with an N that is more than the old cluster and every ' +
+    "earlier restore have added to the snapshot's revision";
+  throw new QuorateError('INVALID_ARGUMENT', message, { details: { hint } });
 }
 
 function hex(bytes: Uint8Array): string {

@@ -1,9 +1,10 @@
 /**
  * Defines the binary format of a snapshot's rows, and decodes them; state-writer.ts encodes them. The stream begins
- * with a format version byte, now 2. Each row has a 4-byte length, a kind byte, and the fields for that kind:
+ * with a format version byte, now 3. Each row has a 4-byte length, a kind byte, and the fields for that kind:
  *
- *   1 scalars    applied index, cluster time, revision, oldest readable revision; always and only the first row
- *   2 lease      id, time to live, deadline, owner
+ *   1 scalars    applied index, cluster time, revision, oldest readable revision, the cluster's first revision, the
+ *                offset of generated ids; always and only the first row
+ *   2 lease      id, time to live, deadline, 1 if it comes from a backup and else 0, owner
  *   3 session    secret id, public number, time to live, deadline, last acknowledged sequence number, owner
  *   4 answered   a stored reply: session id, sequence number, and as a value a frame (frame.ts) with the reply or nil
  *   5 record     create revision, modification revision, version, lease, key, value
@@ -26,7 +27,7 @@ import { nullable, type Shape } from '../frames/shape.ts';
 import { reply } from '../messages/shared-shapes.ts';
 import { lenientDecoder } from '../bytes/text-coders.ts';
 
-export const FORMAT = 2;
+export const FORMAT = 3;
 const FORMAT_BYTES = 1;
 export const LENGTH_BYTES = 4;
 
@@ -141,6 +142,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         clusterTimeMs: count(reader),
         revision: count(reader),
         floor: count(reader),
+        origin: { revision: count(reader), idOffset: reader.int64() },
       };
     case KIND.lease:
       return {
@@ -148,6 +150,7 @@ function decodeFields(reader: ByteReader, kind: number): StateRow {
         id: reader.int64(),
         ttlMs: count(reader),
         deadlineMs: count(reader),
+        isInherited: flag(reader),
         caller: caller(reader),
       };
     case KIND.session:
@@ -210,6 +213,12 @@ function count(reader: ByteReader): number {
   const value = reader.uint53();
   if (value < 0) throw corrupt('a number is 2^53 or larger');
   return value;
+}
+
+function flag(reader: ByteReader): boolean {
+  const value = count(reader);
+  if (value > 1) throw corrupt(`a flag is ${value}, expected 0 or 1`);
+  return value === 1;
 }
 
 function caller(reader: ByteReader): Caller {

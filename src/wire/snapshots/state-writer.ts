@@ -72,11 +72,14 @@ export class StateRowWriter {
         this.#count(row.clusterTimeMs);
         this.#count(row.revision);
         this.#count(row.floor);
+        this.#count(row.origin.revision);
+        this.#id(row.origin.idOffset);
         return NOTHING;
       case 'lease':
         this.#id(row.id);
         this.#count(row.ttlMs);
         this.#count(row.deadlineMs);
+        this.#count(row.isInherited ? 1 : 0);
         this.#caller(row.caller);
         return NOTHING;
       case 'session':

@@ -265,9 +265,9 @@ export class Model {
       digest.addWeighted(hash, ordinal);
     }
     for (const { id, ttlMs, deadlineMs } of this.leases.all)
-      digest.add(new LeaseHasher().hash(id, ttlMs, deadlineMs, hashCaller('node')));
+      digest.add(new LeaseHasher().hash({ id, ttlMs, deadlineMs, isInherited: false }, hashCaller('node')));
     this.#fences.digestInto(digest);
-    digest.add(hashScalars(this.revision, this.clusterTimeMs, this.floor));
+    digest.add(hashScalars(this.revision, this.clusterTimeMs, this.floor, { revision: 1, idOffset: 0n }));
     return digest;
   }
 

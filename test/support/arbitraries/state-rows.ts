@@ -12,12 +12,20 @@ const scalars: Arbitrary<StateRow> = fc.record({
   clusterTimeMs: count,
   revision: count,
   floor: count,
+  origin: fc.record({ revision: count, idOffset: int64 }),
 });
 
 const caller = fc.constantFrom<Caller[]>('node', 'cert:app', 'address:10.0.0.7');
 
 const otherRow: Arbitrary<StateRow> = fc.oneof(
-  fc.record({ type: fc.constant('lease' as const), id: int64, ttlMs: count, deadlineMs: count, caller }),
+  fc.record({
+    type: fc.constant('lease' as const),
+    id: int64,
+    ttlMs: count,
+    deadlineMs: count,
+    isInherited: fc.boolean(),
+    caller,
+  }),
   fc.record({
     type: fc.constant('session' as const),
     id: int64,

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 
 import { type StateMachine, StateRestorer } from '../../../src/kv/index.ts';
-import { ENTRIES_SKIPPED, REVISIONS_SKIPPED } from '../../../src/kv/state/new-cluster.ts';
 import { codeOf, Sessions } from './session-store.ts';
 import { ALL, bytes, one, put, remove, Store } from './store.ts';
+
+const BEGINNING = { revision: 31e12, clusterId: '0123456789abcdef'.repeat(2) };
+const PAGE = { pageRecordsMax: 10, pageBytesMax: 1_000 };
 
 /** Revisions 2 to 6: a = 1, b = 1, a = 2, b deleted, c with lease 7. */
 function store(): Store {
@@ -26,22 +28,20 @@ function copyOf(machine: StateMachine): StateMachine {
   return copy;
 }
 
-test('a cluster restored from a backup has the same records, and skips ahead in revisions and log indexes', () => {
+test('a cluster restored from a backup has the same records, and begins at the given revision', () => {
   const old = store();
   const before = old.scan(ALL);
-  const { revision, appliedIndex } = old.machine;
-  old.machine.beginNewCluster();
+  old.machine.beginNewCluster(BEGINNING);
   const begun = new Store(copyOf(old.machine));
   expect(begun.scan(ALL)).toEqual(before);
-  expect(begun.machine.revision).toBe(revision + REVISIONS_SKIPPED);
-  expect(begun.machine.appliedIndex).toBe(appliedIndex + ENTRIES_SKIPPED);
-  expect(begun.reply(put('new', '1'))).toMatchObject({ revision: revision + REVISIONS_SKIPPED + 1 });
+  expect(begun.machine.revision).toBe(BEGINNING.revision);
+  expect(begun.reply(put('new', '1'))).toMatchObject({ revision: BEGINNING.revision + 1 });
   expect(copyOf(begun.machine).digest(), 'once it has a history again').toBe(begun.machine.digest());
 });
 
 test('a cluster restored from a backup can be read from its first revision on, and older ones are compacted', () => {
   const { machine } = store();
-  machine.beginNewCluster();
+  machine.beginNewCluster(BEGINNING);
   const begun = new Store(copyOf(machine));
   const { revision } = begun.machine;
   const read = { type: 'get', keys: [bytes('a')] } as const;
@@ -58,7 +58,7 @@ test('a cluster restored from a backup can be read from its first revision on, a
 test('in a cluster restored from a backup, a lease gets its whole TTL again, and revoking it deletes its keys', () => {
   const { machine } = store();
   expect(machine.leasesDue(6_000, 10)).toEqual([7n]);
-  machine.beginNewCluster();
+  machine.beginNewCluster(BEGINNING);
   const begun = new Store(copyOf(machine));
   const { clusterTimeMs } = begun.machine;
   expect(begun.machine.leasesDue(clusterTimeMs + 4_999, 10)).toEqual([]);
@@ -71,26 +71,93 @@ test('a cluster restored from a backup has no sessions, so a retried write fails
   const sessions = new Sessions();
   sessions.write(1, put('a', '1'));
   const { machine } = sessions.store;
-  machine.beginNewCluster();
+  machine.beginNewCluster(BEGINNING);
   expect(machine.sessionCount).toBe(0);
   expect(codeOf(sessions.write(1, put('a', '1')))).toBe('SESSION_EXPIRED');
 });
 
-test('a cluster restored from a backup keeps its fences and the current token, and issues higher tokens later', () => {
+function putWith(lease: bigint, key: string) {
+  return { ...put(key, '1'), lease };
+}
+
+/** Restores a copy of the state, and returns a node of the new cluster. */
+function restored({ machine }: Store, beginning = BEGINNING): Store {
+  const loaded = copyOf(machine);
+  loaded.beginNewCluster(beginning);
+  return new Store(copyOf(loaded));
+}
+
+test('a lease from a backup cannot be renewed and takes no keys, also after a snapshot or another restore', () => {
+  const once = restored(store());
+  once.run({ type: 'leaseGrant', id: 8n, ttlMs: 3_000 });
+  const twice = restored(once, { ...BEGINNING, revision: 32e12 });
+  for (const [begun, ttlMs] of [
+    [once, 3_000],
+    [new Store(copyOf(once.machine)), 3_000],
+    [twice, 0],
+  ] as const) {
+    expect(begun.reply({ type: 'leaseRenew', ids: [7n, 8n] })).toMatchObject({ ttlsMs: [0, ttlMs] });
+    expect(codeOf(begun.reply(putWith(7n, 'd')))).toBe('LEASE_NOT_FOUND');
+    expect(codeOf(begun.reply({ type: 'leaseGrant', id: 7n, ttlMs: 1_000 }))).toBe('LEASE_EXISTS');
+    expect(begun.machine.keyCount).toBe(2);
+  }
+});
+
+test('a key survives its lease from a backup if it is put again with a new lease', () => {
+  const begun = restored(store());
+  begun.run({ type: 'leaseGrant', id: 8n, ttlMs: 60_000 }, putWith(8n, 'c'));
+  expect(begun.reply({ type: 'leaseRevoke', id: 7n })).toMatchObject({ deleted: 0 });
+  begun.run({ type: 'leaseGrant', id: 7n, ttlMs: 1_000 });
+  expect(begun.reply({ type: 'leaseRenew', ids: [7n] }), 'a new lease with that id').toMatchObject({
+    ttlsMs: [1_000],
+  });
+});
+
+test('the old cluster and each restore of one backup generate different ids, all positive 64-bit integers', () => {
+  const old = store();
+  const clusterIds = ['f'.repeat(32), BEGINNING.clusterId, 'fedcba9876543210'.repeat(2)];
+  const clusters = [old, ...clusterIds.map((clusterId) => restored(old, { ...BEGINNING, clusterId }))];
+  const ids = clusters.flatMap((cluster) => {
+    const lease = cluster.reply({ type: 'leaseGrant', id: 0n, ttlMs: 1_000 });
+    const session = cluster.reply({ type: 'sessionOpen', ttlMs: 1_000, secret: 0n });
+    return [
+      lease.type === 'leaseGrant' ? lease.lease : 0n,
+      session.type === 'sessionOpen' ? session.session : 0n,
+    ];
+  });
+  expect(new Set(ids).size).toBe(8);
+  expect(ids.filter((id) => id <= 0n || id >= 2n ** 63n)).toEqual([]);
+});
+
+test('a cluster restored from a backup keeps its fences, and accepts only the tokens that it has issued', () => {
   const line = bytes('~lock/a#');
   const plain = { value: bytes(''), conditions: [], returnPrevious: false } as const;
   const ticket = { type: 'put', key: line, ...plain, ticket: true } as const;
   const old = new Store();
-  old.run(ticket, { type: 'fenceSet', prefix: bytes('jobs/'), line });
-  old.machine.beginNewCluster();
-  const begun = new Store(copyOf(old.machine));
-  const write = (token: number) =>
-    begun.reply({ type: 'put', key: bytes('jobs/1'), ...plain, fence: { line, token } });
-  expect(begun.reply(put('jobs/1', ''))).toMatchObject({ failure: { code: 'FENCED', current: 2 } });
-  expect(write(2)).toMatchObject({ type: 'put' });
+  old.run(ticket, ticket, { type: 'fenceSet', prefix: bytes('jobs/'), line });
+  const begun = restored(old);
+  const fenced = (token: number) =>
+    ({ type: 'put', key: bytes('jobs/1'), ...plain, fence: { line, token } }) as const;
+  const verify = ({ machine }: Store, token: number) =>
+    machine.query({ type: 'fenceVerify', line, token }, PAGE);
+  const refused = { failure: { code: 'FENCED', current: null } };
+  expect(begun.reply(put('jobs/1', ''))).toMatchObject(refused);
   const { revision } = begun.reply(ticket);
-  expect(revision).toBeGreaterThan(REVISIONS_SKIPPED);
-  begun.run(remove(one('~lock/a#0000000000000002')));
-  expect(write(2)).toMatchObject({ failure: { code: 'FENCED', current: revision } });
-  expect(write(revision)).toMatchObject({ type: 'put' });
+  expect(revision).toBe(BEGINNING.revision + 1);
+  // The holder of the backup, and then its successor, who was waiting when the backup was taken.
+  for (const token of [2, 3]) {
+    expect(begun.reply(fenced(token))).toMatchObject(refused);
+    expect(begun.reply({ type: 'txn', when: [], do: [fenced(token)], otherwise: [] })).toMatchObject({
+      type: 'failure',
+    });
+    expect(verify(begun, token)).toMatchObject({ holds: false, current: null });
+    expect(begun.reply(fenced(revision)), 'the new ticket waits').toMatchObject(refused);
+    begun.run(remove(one(`~lock/a#000000000000000${token}`)));
+  }
+  expect(begun.reply(fenced(2))).toMatchObject({ failure: { code: 'FENCED', current: revision } });
+  expect(begun.reply(fenced(revision))).toMatchObject({ type: 'put' });
+  expect(verify(new Store(copyOf(begun.machine)), revision)).toMatchObject({ holds: true });
+  expect(verify(restored(begun, { ...BEGINNING, revision: 32e12 }), revision)).toMatchObject({
+    holds: false,
+  });
 });

@@ -257,7 +257,14 @@ describe('a state restored from a snapshot', () => {
 });
 
 describe('restoring a snapshot fails on invalid rows:', () => {
-  const scalars = { type: 'scalars', appliedIndex: 1, clusterTimeMs: 0, revision: 3, floor: 0 } as const;
+  const scalars = {
+    type: 'scalars',
+    appliedIndex: 1,
+    clusterTimeMs: 0,
+    revision: 3,
+    floor: 0,
+    origin: { revision: 1, idOffset: 0n },
+  } as const;
   const sound: readonly StateRow[] = [scalars, written(2, 'a'), written(3, 'b')];
 
   test.each<[string, readonly StateRow[], string]>([

@@ -12,8 +12,15 @@ const caller = 'token:ci';
 
 /** One row of each kind. The type ensures that the list is complete. */
 const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> } = {
-  scalars: { type: 'scalars', appliedIndex: 7, clusterTimeMs: 2 ** 41, revision: 300, floor: 2 },
-  lease: { type: 'lease', id: -5n, ttlMs: 1_000, deadlineMs: 2 ** 33, caller },
+  scalars: {
+    type: 'scalars',
+    appliedIndex: 7,
+    clusterTimeMs: 2 ** 41,
+    revision: 300,
+    floor: 2,
+    origin: { revision: 1, idOffset: 9n },
+  },
+  lease: { type: 'lease', id: -5n, ttlMs: 1_000, deadlineMs: 2 ** 33, isInherited: true, caller },
   session: {
     type: 'session',
     id: session,
@@ -39,12 +46,16 @@ const ROWS: { readonly [K in StateRow['type']]: Extract<StateRow, { type: K }> }
 };
 const NEVER: StateRow = { type: 'answered', session, sequence: 4, reply: null };
 
-const SCALARS = '02 00000021 01 0000000000000007 0000020000000000 000000000000012c 0000000000000002';
+const SCALARS =
+  '03 00000031 01 0000000000000007 0000020000000000 000000000000012c 0000000000000002 0000000000000001 0000000000000009';
 
-/** The bytes of format 2, which must never change, because a node must be able to read its own files. */
+/** The bytes of format 3, which must never change, because a node must be able to read its own files. */
 const GOLDEN: readonly (readonly [row: StateRow, hex: string])[] = [
   [ROWS.scalars, SCALARS],
-  [ROWS.lease, '00000023 02 fffffffffffffffb 00000000000003e8 0000000200000000 0008 746f6b656e3a6369'],
+  [
+    ROWS.lease,
+    '0000002b 02 fffffffffffffffb 00000000000003e8 0000000200000000 0000000000000001 0008 746f6b656e3a6369',
+  ],
   [
     ROWS.session,
     '00000033 03 0000010000000000 0000000000000007 00000000000003e8 0000000200000000 0000000000000003 0008 746f6b656e3a6369',
@@ -92,7 +103,7 @@ describe('the rows of a snapshot', () => {
       if (reader.isDone) done.push(at);
       reader.push(stream.subarray(at, at + 1));
     }
-    expect(done).toEqual([38, stream.length]);
+    expect(done).toEqual([54, stream.length]);
   });
 
   it('contain keys and values as views of the received chunk', () => {
@@ -122,10 +133,10 @@ it('writing a row that is too large to be read back throws', () => {
 
 describe('a stream is refused', () => {
   it.each([
-    ['of another format', '01', 'FORMAT_UNSUPPORTED', 'format 1; this version reads format 2'],
+    ['of another format', '01', 'FORMAT_UNSUPPORTED', 'format 1; this version reads format 3'],
     [
       'without scalars',
-      '02 0000000c 07 000000000000012c 0001 61',
+      '03 0000000c 07 000000000000012c 0001 61',
       'CORRUPT',
       'the scalars row must be first and occur only once',
     ],

@@ -1,9 +1,8 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 
 import { createStateMachine } from '../../../../src/kv/index.ts';
-import { REVISIONS_SKIPPED } from '../../../../src/kv/state/new-cluster.ts';
 import { makeNewCluster } from '../../../../src/server/backups/new-cluster.ts';
 import { offline } from '../../../../src/server/inspection/offline-state.ts';
 import { restoreState } from '../../../../src/server/snapshots/restore.ts';
@@ -27,15 +26,14 @@ beforeEach(async () => {
   await writeFile(backup, sound);
 });
 
-function restore(output: string): ReturnType<typeof makeNewCluster> {
+function restore(output: string, bumpRevision?: number): ReturnType<typeof makeNewCluster> {
   const peers = members.map((id) => ({ id, address: { host: id, port: 7401 } }));
-  return makeNewCluster({ backup, output, clusterName: 'orders', members: peers });
+  return makeNewCluster({ backup, output, clusterName: 'orders', members: peers, bumpRevision });
 }
 
 test('a restore creates a data directory for each member of one new cluster, all with the state of the backup', async () => {
   const { directories, genesis, start } = await restore(path.join(folder, 'new', 'cluster'));
   expect(directories).toEqual(members.map((id) => path.join(folder, 'new', 'cluster', id)));
-  expect(start.revision).toBe(4 + REVISIONS_SKIPPED);
   expect(start.membership.roster?.map(({ address }) => address)).toEqual(['n1:7401', 'n2:7401', 'n3:7401']);
   const incarnations = new Set<string>();
   for (const [place, id] of members.entries()) {
@@ -69,6 +67,42 @@ test('a restore creates a data directory for each member of one new cluster, all
   expect(incarnations.size).toBe(3);
   expect(genesis.clusterId).not.toBe('c'.repeat(32));
   expect(await readdir(path.join(folder, 'new', 'cluster'))).toEqual(members);
+});
+
+function setClock(time: string): void {
+  vi.setSystemTime(time);
+  onTestFinished(() => void vi.useRealTimers());
+}
+
+test.each([
+  ['2026-01-02T00:00:00Z', undefined, 86_400_000_000],
+  ['2026-01-02T00:00:00Z', 1_000, 86_400_000_000],
+  ['2026-01-02T00:00:00Z', 1e15, 1e15 + 4],
+  ['1970-01-01T00:00:00Z', 1_000, 1_004],
+  ['2400-01-01T00:00:00Z', 1_000, 1_004],
+])(
+  'at %s, with --bump-revision %s, a restored cluster begins at revision %d',
+  async (time, bump, revision) => {
+    setClock(time);
+    expect((await restore(path.join(folder, 'new'), bump)).start).toMatchObject({
+      revision,
+      floor: revision,
+    });
+  },
+);
+
+test.each([
+  ['1970-01-01T00:00:00Z', undefined, "not above the snapshot's revision 4"],
+  ['2026-01-01T00:00:00Z', undefined, "not above the snapshot's revision 4"],
+  ['2400-01-01T00:00:00Z', undefined, 'which is too high'],
+  ['2026-01-02T00:00:00Z', 9e15, '--bump-revision must be at most'],
+])('at %s, with --bump-revision %s, a restore is refused and leaves no files', async (time, bump, said) => {
+  setClock(time);
+  await expect(restore(path.join(folder, 'new'), bump)).rejects.toMatchObject({
+    code: 'INVALID_ARGUMENT',
+    message: expect.stringContaining(said),
+  });
+  expect(await readdir(folder)).toEqual(['saved']);
 });
 
 test('a restore into a folder that is not empty is refused and adds nothing', async () => {
