@@ -21,7 +21,11 @@ export function unhealthy(report: ClusterReport): string | null {
   if (undecided !== undefined) return `CORRUPT: ${undecided.status?.integrity.undecided}`;
   const statuses = statusesOf(nodes);
   return (
-    disagreement(statuses, leader) ?? unlinkedVoters(report) ?? damageOf(statuses) ?? lackOfSpace(statuses)
+    disagreement(statuses, leader) ??
+    unlinkedVoters(report) ??
+    withoutVote(report) ??
+    damageOf(statuses) ??
+    lackOfSpace(statuses)
   );
 }
 
@@ -79,6 +83,18 @@ function unlinkedVoters(report: ClusterReport): string | null {
   const ids = membersIn(report).flatMap(({ id, role, linked }) => (role === 'voter' && !linked ? [id] : []));
   if (ids.length === 0) return null;
   return `running, but not connected to the leader as a voter yet: ${ids.join(', ')}`;
+}
+
+/**
+ * Returns a message that lists the running members whose vote is not committed yet, or whose removal has begun; null if
+ * there are none. An operator must not take down another node meanwhile.
+ */
+function withoutVote(report: ClusterReport): string | null {
+  const members = new Set(membersIn(report).map(({ id }) => id));
+  const ids = report.nodes.flatMap(({ id, status }) =>
+    members.has(id) && status?.hasVote === false ? [id] : [],
+  );
+  return ids.length === 0 ? null : `joining or leaving, and without a vote: ${ids.join(', ')}`;
 }
 
 /**

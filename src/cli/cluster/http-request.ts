@@ -54,19 +54,20 @@ export async function refusalOf(
   for await (const chunk of response) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
   const text = Buffer.concat(chunks).toString('utf8');
   const told = parsed(text);
-  // Mark the refused request as `not-applied`. Otherwise the user would be warned that a write may have taken effect.
-  if (told !== null) return new QuorateError(told.code, told.message, { outcome: 'not-applied' });
+  if (told !== null) return new QuorateError(told.code, told.message, { outcome: told.outcome });
   const message = `the node returned HTTP ${response.statusCode}: ${text.trim()}`;
   return new QuorateError('UNAVAILABLE', message, { details });
 }
 
-function parsed(text: string): { readonly code: ErrorCode; readonly message: string } | null {
+function parsed(text: string): Pick<QuorateError, 'code' | 'message' | 'outcome'> | null {
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value !== 'object' || value === null || !('code' in value) || !('message' in value))
       return null;
     const code = Object.keys(ERROR_CODES).find((each): each is ErrorCode => each === value.code);
-    return code === undefined ? null : { code, message: String(value.message) };
+    // The user is warned that a request may have taken effect only if the node says so.
+    const outcome = 'outcome' in value && value.outcome === 'unknown' ? 'unknown' : 'not-applied';
+    return code === undefined ? null : { code, message: String(value.message), outcome };
   } catch {
     return null;
   }

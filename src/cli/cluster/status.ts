@@ -5,6 +5,14 @@ import { QuorateError, formatEndpoint, parseEndpoints, tlsFailure } from '../../
 import { askAt, refusalOf } from './http-request.ts';
 import type { Reach } from './http-request.ts';
 
+export const memberSchema = v.looseObject({
+  id: v.string(),
+  client: v.string(),
+  peer: v.optional(v.string(), ''),
+  role: v.optional(v.string(), 'voter'),
+  linked: v.optional(v.boolean(), true),
+});
+
 /** The fields that this command reads from a node's status. A newer node may send more. */
 const statusSchema = v.looseObject({
   id: v.string(),
@@ -33,15 +41,8 @@ const statusSchema = v.looseObject({
     v.looseObject({ undecided: v.nullable(v.string()), damaged: v.optional(v.array(v.string()), []) }),
     { undecided: null, damaged: [] },
   ),
-  members: v.array(
-    v.looseObject({
-      id: v.string(),
-      client: v.string(),
-      peer: v.optional(v.string(), ''),
-      role: v.optional(v.string(), 'voter'),
-      linked: v.optional(v.boolean(), true),
-    }),
-  ),
+  hasVote: v.optional(v.boolean()),
+  members: v.array(memberSchema),
 });
 
 export type KnownStatus = v.InferOutput<typeof statusSchema>;

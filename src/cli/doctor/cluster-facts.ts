@@ -55,6 +55,7 @@ export type Facts = Pick<
   | 'role'
   | 'term'
   | 'leader'
+  | 'hasVote'
   | 'commitIndex'
   | 'appliedIndex'
   | 'freeBytes'
@@ -124,5 +125,13 @@ function clockOf({ asked }: NodeReport, { wallClock }: Facts): Present['clock'] 
 
 /** Whether the node votes and acknowledges entries, as far as its status shows. */
 export function takesPart({ facts }: Present): boolean {
-  return facts.phase === 'serving' || facts.phase === 'stopping';
+  return (facts.phase === 'serving' || facts.phase === 'stopping') && !isRejoining(facts);
+}
+
+/**
+ * Whether the node runs under the name of a voter, and has not got its vote back after it lost its data. A node without
+ * a leader is not judged: after a restart it may not know yet that its vote is committed.
+ */
+export function isRejoining({ hasVote, leader }: Facts): boolean {
+  return hasVote === false && leader !== null;
 }

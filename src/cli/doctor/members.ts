@@ -4,7 +4,7 @@ import type { Finding } from './causes.ts';
 import { DATA, onMachine, reachLine, renewLine, startLine } from './commands.ts';
 import { duration } from './figures.ts';
 import type { Absent, ClusterFacts, Present } from './cluster-facts.ts';
-import { takesPart } from './cluster-facts.ts';
+import { isRejoining, takesPart } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
 export function quorum(patient: ClusterFacts): readonly Finding[] {
@@ -95,8 +95,9 @@ export function unfit(patient: ClusterFacts): readonly Finding[] {
 
 function unready(patient: ClusterFacts, { id, facts }: Present): readonly Finding[] {
   const { phase, waitingFor, uptimeMs } = facts;
-  if (phase === 'recovering') {
-    const what = `${id} is fetching its data from the others: ${waitingFor}`;
+  if (phase === 'recovering' || isRejoining(facts)) {
+    const why = phase === 'recovering' ? waitingFor : 'it has no vote yet, so keep the other nodes running';
+    const what = `${id} is fetching its data from the others: ${why}`;
     return [{ cause: 'node-recovering', nodes: [id], what, command: 'quorate status' }];
   }
   if (phase !== 'starting' || uptimeMs < threshold('startingMs')) return [];

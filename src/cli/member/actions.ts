@@ -1,8 +1,9 @@
 /** The actions of `member …`: ask the leader for a change, and watch until it is complete. */
 import { setTimeout as wait } from 'node:timers/promises';
+import * as v from 'valibot';
 import type { MemberWish } from '../../server/cluster/changes.ts';
 import { formatEndpoint, isSecure, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
-import { askCluster, bodyOf, membersIn } from '../cluster/status.ts';
+import { askCluster, bodyOf, memberSchema, membersIn } from '../cluster/status.ts';
 import type { ClusterReport, Member } from '../cluster/status.ts';
 import type { Output } from '../terminal/output.ts';
 import type { Reach } from '../cluster/http-request.ts';
@@ -19,17 +20,57 @@ const COMES_WITHIN_MS = 5_000;
 const LET_IN =
   'the node is being added, and becomes a voter once it has fetched the data; quorate member remove ID undoes it';
 
-export async function listMembers(out: Output, reach: Reach, timeoutMs: number): Promise<void> {
+const listSchema = v.looseObject({
+  members: v.array(memberSchema),
+  invited: v.optional(v.array(v.string()), []),
+});
+type MemberList = v.InferOutput<typeof listSchema>;
+
+/** Prints the committed members. If no leader confirms them, prints the newest known list and calls `warn`. */
+export async function listMembers(
+  out: Output,
+  reach: Reach,
+  timeoutMs: number,
+  warn: (line: string) => void,
+): Promise<void> {
   const report = await askCluster(reach, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-  const members = membersIn(report);
+  const { members, invited } = await confirmedList(reach, report, timeoutMs).catch((error: unknown) =>
+    unconfirmedList(report, error, warn),
+  );
+  const rows = [...members, ...invited.map((id) => ({ id, role: 'invited', peer: '', client: '' }))];
   await out.many(
     ['ID', 'ROLE', 'PEER', 'CLIENT'],
-    members.map(({ id, role, peer, client }) => ({
+    rows.map(({ id, role, peer, client }) => ({
       json: { id, role, peer, client },
       raw: [id, role, peer, client].join('\t'),
-      cells: [id, role, peer, client === '' ? '-' : client],
+      cells: [id, role, peer === '' ? '-' : peer, client === '' ? '-' : client],
     })),
   );
+}
+
+/** Asks a voter for a linearizable list. The leader is preferred, because it knows the most client addresses. */
+async function confirmedList(reach: Reach, report: ClusterReport, timeoutMs: number): Promise<MemberList> {
+  const voters = report.nodes.filter(({ status }) => status?.hasVote === true);
+  const node =
+    voters.find(({ id }) => id === report.leader) ??
+    voters[0] ??
+    report.nodes.find(({ status }) => status !== null);
+  const body = await bodyOf(reach, node?.client ?? '', '/v1/members', AbortSignal.timeout(timeoutMs));
+  return v.parse(listSchema, JSON.parse(body));
+}
+
+/** Returns the newest list of any voter. Throws if no voter answered: a removed node has only an outdated list. */
+function unconfirmedList({ nodes }: ClusterReport, error: unknown, warn: (line: string) => void): MemberList {
+  const voters = nodes.flatMap(({ status }) => (status?.hasVote === true ? [status] : []));
+  const [furthest] = voters.toSorted((one, other) => other.appliedIndex - one.appliedIndex);
+  const reason = error instanceof Error ? error.message : String(error);
+  if (furthest === undefined) {
+    const hint =
+      'add the address of a running member to --endpoints; quorate status shows what each node knows';
+    throw new QuorateError('UNAVAILABLE', `no voter answers (${reason})`, { details: { hint } });
+  }
+  warn(`warning: this is the list of ${furthest.id}, and no leader has confirmed it (${reason})`);
+  return v.parse(listSchema, furthest);
 }
 
 /**
@@ -122,9 +163,18 @@ function endpointsOf({ endpoints }: Reach, { nodes }: ClusterReport): string {
   return `${isSecure(endpoints) ? 'quorates' : 'quorate'}://${[...new Set([...given, ...found])].join()}`;
 }
 
-function outOfReach({ id, peer }: Member): QuorateError {
-  const hint = `if the address is wrong, start the node with its right address in --peers; quorate member remove ${id} undoes it`;
-  const message = `${id} was added but is not a voter yet: the leader cannot connect to it at ${peer}`;
+function outOfReach({ id, peer, role }: Member): QuorateError {
+  const [what, hint] =
+    role === 'voter'
+      ? [
+          'is a member already, but does not vote now',
+          'start it; a node that has lost its data rejoins by itself, and quorate status --check passes when it votes',
+        ]
+      : [
+          'was added but is not a voter yet',
+          `if the address is wrong, start the node with its right address in --peers; quorate member remove ${id} undoes it`,
+        ];
+  const message = `${id} ${what}: the leader cannot connect to it at ${peer}`;
   return new QuorateError('UNAVAILABLE', message, { details: { hint } });
 }
 
@@ -144,8 +194,9 @@ async function sayInvited(out: Output, members: readonly Member[], id: string): 
   await out.one({ json: { id, members: ids }, raw: ids.join(','), cells: [sentence] });
 }
 
+/** A voter must be connected too: after a node has lost its data, its name is listed as a voter while it rejoins. */
 function isDone(members: readonly Member[], { type, id }: MemberWish): boolean {
-  const role = members.find((member) => member.id === id)?.role;
-  const isSettled = members.every((member) => member.role !== 'leaving');
-  return isSettled && (type === 'add' ? role === 'voter' : role === undefined);
+  const member = members.find((each) => each.id === id);
+  const isSettled = members.every(({ role }) => role !== 'leaving');
+  return isSettled && (type === 'add' ? member?.role === 'voter' && member.linked : member === undefined);
 }

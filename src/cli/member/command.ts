@@ -22,9 +22,18 @@ export function addMember(parent: Command, io: Io): Command {
     .addHelpText('after', ABOUT);
   addClientFlags(member.command('list'))
     .summary('list all members with their addresses')
+    .description(
+      'List the committed members, and the names that were added and have not joined yet. Without a leader, print ' +
+        'the newest list that a voter knows, with a warning.',
+    )
     .action(async (_flags: object, command: Command) => {
       const { reach, timeoutMs, out } = readClientFlags(command, io);
-      await (await import('./actions.ts')).listMembers(out, reach, timeoutMs);
+      await (await import('./actions.ts')).listMembers(
+        out,
+        reach,
+        timeoutMs,
+        (line) => void io.stderr.write(`${line}\n`),
+      );
     });
   addClientFlags(member.command('add'))
     .summary('add a node')

@@ -16,7 +16,10 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
         'answers, 5 if none does. One endpoint that answers is enough to find the others.',
     )
     .addOption(
-      flag('--check', 'exit code 7 unless all members are running, have disk space and agree on a leader'),
+      flag(
+        '--check',
+        'exit code 7 unless all members are running, vote, have disk space and agree on a leader',
+      ),
     )
     .addHelpText(
       'after',

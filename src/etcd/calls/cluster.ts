@@ -10,12 +10,25 @@ import { currentRevision } from './revision.ts';
 
 type Members = Draft<MessageOf<typeof schema.MembersResponse>>;
 
+/** How long a list that need not be linearizable waits for the leader, at most. An election takes less. */
+const LEADER_WAIT_MS = 2_000;
+
+/**
+ * Lists the committed members. Many clients cannot ask for a linearizable list, so every list first tries to catch up
+ * with the leader. Without a leader, such a client gets this node's own list.
+ */
 export async function listMembers(
   { linearizable }: MessageOf<typeof schema.MemberListRequest>,
   call: Call,
 ): Promise<Members> {
-  if (linearizable) await currentRevision(call);
-  return membersOf(call, call.node.cluster().members);
+  const timeoutMs = linearizable ? call.timeoutMs : Math.min(Math.ceil(call.timeoutMs / 2), LEADER_WAIT_MS);
+  try {
+    await currentRevision({ link: call.link, timeoutMs });
+  } catch (error) {
+    // A removed node is not told that its removal was committed, so its own list would be wrong.
+    if (linearizable || !call.node.cluster().hasVote) throw error;
+  }
+  return membersOf(call);
 }
 
 /**
@@ -30,13 +43,14 @@ export async function addMember(
   call.actions().administer('members');
   const [url = ''] = peerURLs;
   const name = nameIn(url);
-  const { members } = call.node.cluster();
   if (name === null || peerURLs.length !== 1) throw etcdError('invalidUrls');
-  if (members.some((each) => each.name === name)) throw etcdError('memberExists');
-  await asLeader(call, async (actions) => await actions.addMember(name));
+  await asLeader(call, async (actions) => {
+    if (call.node.cluster().members.some((each) => each.name === name)) throw etcdError('memberExists');
+    await actions.addMember(name, call.timeoutMs);
+  });
   const member = { ID: call.node.memberNumber(name), peerURLs: [url], isLearner: true };
-  const { header, members: others = [] } = membersOf(call, members);
-  return { header, member, members: [...others, member] };
+  const { header, members = [] } = membersOf(call);
+  return { header, member, members: [...members.filter(({ ID: id }) => id !== member.ID), member] };
 }
 
 export async function removeMember(
@@ -44,12 +58,11 @@ export async function removeMember(
   call: Call,
 ): Promise<Members> {
   call.actions().administer('members');
-  const { name } = memberIn(call, id);
-  await asLeader(call, async (actions) => await actions.removeMember(name));
-  return membersOf(
+  await asLeader(
     call,
-    call.node.cluster().members.filter((each) => each.id !== id),
+    async (actions) => await actions.removeMember(memberIn(call, id).name, call.timeoutMs),
   );
+  return membersOf(call);
 }
 
 /**
@@ -62,7 +75,7 @@ export async function updateMember(
 ): Promise<Members> {
   call.actions().administer('members');
   const { name, peerUrl } = memberIn(call, id);
-  if (peerURLs.length === 1 && peerURLs[0] === peerUrl) return membersOf(call, call.node.cluster().members);
+  if (peerURLs.length === 1 && peerURLs[0] === peerUrl) return membersOf(call);
   const message = `etcdserver: ${name} tells the others its address itself: start it with the new one`;
   throw new EtcdError(GRPC.UNIMPLEMENTED, message);
 }
@@ -76,13 +89,15 @@ export async function promoteMember(
   throw etcdError(memberIn(call, id).isLearner ? 'learnerNotReady' : 'notLearner');
 }
 
-function membersOf(call: Call, members: readonly EtcdMember[]): Members {
+function membersOf(call: Call): Members {
+  const { term, invited } = call.node.cluster();
   return {
     // The revision is 0, because etcd also leaves it out of membership responses.
-    header: headerOf(call, { revision: 0, term: call.node.cluster().term }),
-    members: members.map(({ id, name, peerUrl, clientUrl, isLearner }) => ({
+    header: headerOf(call, { revision: 0, term }),
+    members: membersIn(call).map(({ id, name, peerUrl, clientUrl, isLearner }) => ({
       ID: id,
-      name,
+      // In etcd, an empty name marks a member that was added and has not started yet.
+      name: invited.includes(name) ? '' : name,
       peerURLs: peerUrl === '' ? [] : [peerUrl],
       clientURLs: clientUrl === '' ? [] : [clientUrl],
       isLearner,
@@ -90,8 +105,15 @@ function membersOf(call: Call, members: readonly EtcdMember[]): Members {
   };
 }
 
-function memberIn({ node }: Call, id: bigint): EtcdMember {
-  const member = node.cluster().members.find((each) => each.id === id);
+/** Returns the members, followed by the nodes that were added and have not joined yet. */
+function membersIn({ node }: Call): readonly EtcdMember[] {
+  const { members, invited } = node.cluster();
+  const unknown = { peerUrl: '', clientUrl: '', isLearner: true };
+  return [...members, ...invited.map((name) => ({ id: node.memberNumber(name), name, ...unknown }))];
+}
+
+function memberIn(call: Call, id: bigint): EtcdMember {
+  const member = membersIn(call).find((each) => each.id === id);
   if (member === undefined) throw etcdError('memberNotFound');
   return member;
 }
@@ -114,6 +136,8 @@ async function asLeader(
   act: (actions: ReturnType<Call['actions']>) => Promise<void>,
 ): Promise<void> {
   if (call.node.cluster().leader !== call.node.identity().memberId) throw etcdError('askNextNode');
+  // A leader that has just been elected may not know yet which membership is committed.
+  await currentRevision(call);
   try {
     await act(call.actions());
   } catch (error) {

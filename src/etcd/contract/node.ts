@@ -20,12 +20,16 @@ export interface EtcdCluster {
   readonly revision: number;
   /** The members of the cluster. Their names are never empty. */
   readonly members: readonly EtcdMember[];
+  /** The names of the nodes that were added and have not joined yet. */
+  readonly invited: readonly string[];
   /** The leader's member id; 0 if there is no leader. */
   readonly leader: bigint;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** The total size of all stored values, including those of earlier revisions. */
   readonly valueBytes: number;
+  /** False while this node joins, and once its removal has begun. */
+  readonly hasVote: boolean;
   /** Why the node does not serve; null if it does. */
   readonly notReady: string | null;
   /** The ids of the members that are out of space. Empty unless writes are being refused for lack of space. */
@@ -58,8 +62,9 @@ export interface ClusterActions {
   administer(operation: 'compact' | 'members' | 'transfer'): void;
   /** `transfer`, `addMember` and `removeMember` work only on the leader. */
   transfer(to: string): Promise<void>;
-  addMember(name: string): Promise<void>;
-  removeMember(name: string): Promise<void>;
+  /** `addMember` and `removeMember` resolve when the change is committed. */
+  addMember(name: string, timeoutMs: number): Promise<void>;
+  removeMember(name: string, timeoutMs: number): Promise<void>;
   /** Creates a backup and passes it to `send` in chunks, each with the number of bytes that remain after it. */
   saveSnapshot(
     timeoutMs: number,

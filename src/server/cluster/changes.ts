@@ -75,6 +75,12 @@ export function namesIn({ voters, learners, invited: names = [] }: Membership): 
   return new Set([...[...voters, ...learners].map(nameOf), ...names]);
 }
 
+/** Whether a membership is as the wish asks. A voter is removed only once the joint membership has ended. */
+export function isFulfilled({ type, id }: MemberWish, membership: Membership): boolean {
+  if (namesIn(membership).has(id)) return type === 'add';
+  return type === 'remove' && !membership.outgoing.some((each) => nameOf(each) === id);
+}
+
 function removed(name: string, { status, roster, isUp }: Situation): Membership | null {
   const { membership } = status;
   if (!namesIn(membership).has(name)) return null;

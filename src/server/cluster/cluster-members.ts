@@ -11,7 +11,8 @@
 import type { Explain } from '../../raft/contract/explain.ts';
 import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { MemberRecord, Membership, MembershipAt } from '../../raft/contract/membership.ts';
-import { isVoter, membersOf, votersOf } from '../../raft/members/quorum.ts';
+import { membersOf, votersOf } from '../../raft/members/quorum.ts';
+import type { Raft } from '../../raft/raft.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import { assertLevel } from '../../storage/index.ts';
 import type { KnownMembers, PeerAddress, PeerLinks } from '../../transport/index.ts';
@@ -49,6 +50,12 @@ export interface MemberFacts {
   readonly member: MemberId | null;
   readonly peer: string;
   readonly role: 'voter' | 'learner' | 'leaving';
+}
+
+export interface MemberList {
+  readonly members: readonly MemberFacts[];
+  /** The names that may join and have not joined yet. */
+  readonly invited: readonly string[];
 }
 
 export interface ChangingCore extends Pick<RunningCore, 'post'> {
@@ -209,18 +216,23 @@ export class ClusterMembers {
   }
 
   /**
-   * The members for display, with one entry for each node name. If a learner and a voter have the same name (the node
-   * is rejoining with a new data directory), only the voter is listed.
+   * Returns the newest committed membership for display, with one entry for each node name. If two members have the
+   * same name (the node is rejoining with a new data directory), the former one is listed until it is finally replaced.
    */
-  get list(): readonly MemberFacts[] {
-    const [membership] = this.#memberships;
-    if (membership === undefined) return listOf(this.#settings);
+  list(raft: Pick<Raft, 'status' | 'membershipAt'> | null): MemberList {
+    const told = this.#committed;
+    if (told === null) return listOf(this.#settings);
+    // The core reports only the last membership of its log. An earlier one may have been committed without a report.
+    const committed = raft?.status().committed ?? 0;
+    const membership =
+      raft !== null && committed > told.index ? raft.membershipAt(committed) : told.membership;
     const found = new Map<string, MemberFacts>();
-    for (const id of [...membership.learners, ...membership.outgoing, ...membership.voters]) {
+    for (const id of [...membership.learners, ...membership.voters, ...membership.outgoing]) {
       const facts = { id: nameOf(id), member: id, peer: this.#whereIs(id), role: roleOf(id, membership) };
       found.set(facts.id, facts);
     }
-    return [...found.values()].toSorted((one, other) => (one.id < other.id ? -1 : 1));
+    const members = [...found.values()].toSorted((one, other) => (one.id < other.id ? -1 : 1));
+    return { members, invited: membership.invited ?? [] };
   }
 
   /**
@@ -300,7 +312,9 @@ export class ClusterMembers {
     const leader = core?.raft.status().leader ?? null;
     if (leader !== null) return refuse('NO_QUORUM', `only the leader ${nameOf(leader)} can add nodes`);
     const { id: self, dataDir, clusterName } = this.#settings;
-    const peers = this.list.map(({ id, peer }) => `${id}=${peer}`).join();
+    const peers = this.list(null)
+      .members.map(({ id, peer }) => `${id}=${peer}`)
+      .join();
     return refuse(
       'UNAVAILABLE',
       `${self} has data but no leader: a majority of ${this.voters.map(nameOf).join(', ')} has to run with its former data. ` +
@@ -357,13 +371,17 @@ function isAddress(text: string): boolean {
 }
 
 /** Returns the member list that is shown before the cluster is founded: the peers in the settings. */
-export function listOf({ peers }: NodeSettings): readonly MemberFacts[] {
-  return peers.map(({ id, address }) => ({ id, member: null, peer: formatEndpoint(address), role: 'voter' }));
+export function listOf({ peers }: NodeSettings): MemberList {
+  const members = peers.map(
+    ({ id, address }): MemberFacts => ({ id, member: null, peer: formatEndpoint(address), role: 'voter' }),
+  );
+  return { members, invited: [] };
 }
 
-function roleOf(id: MemberId, membership: Membership): MemberFacts['role'] {
-  if (membership.voters.includes(id)) return 'voter';
-  return isVoter(membership, id) ? 'leaving' : 'learner';
+/** A joint membership is half of a change: the new voters still count as learners, and the former ones as voters. */
+function roleOf(id: MemberId, { voters, outgoing }: Membership): MemberFacts['role'] {
+  if (!(outgoing.length === 0 ? voters : outgoing).includes(id)) return 'learner';
+  return voters.some((voter) => nameOf(voter) === nameOf(id)) ? 'voter' : 'leaving';
 }
 
 function refuse(code: ErrorCode, message: string): PeerMessage {

@@ -41,8 +41,10 @@ export interface HttpNode {
   ): Promise<ServerMessage>;
   /** Transfers leadership to node `to`. If `to` is null, the follower with the longest log is chosen. */
   transfer(to: string | null): Promise<TransferOutcome>;
-  /** Begins to add or remove a member. Returns false if nothing has to change. Throws the errors of `membershipFor`. */
-  changeMembers(wish: MemberWish): boolean;
+  /** Resolves when this node has applied every write and change of members that was answered before the call. */
+  catchUp(timeoutMs: number): Promise<void>;
+  /** Adds or removes a member, and resolves when that is committed. See `AskedChanges.make`. */
+  changeMembers(wish: MemberWish, timeoutMs: number): Promise<boolean>;
   /**
    * Takes a snapshot that contains every write that was acknowledged before the call. To ensure that, it first performs
    * a linearizable read; `timeoutMs` applies only to that read. The caller must release the snapshot.

@@ -22,7 +22,8 @@ const NAMES = {
   transfer: ['to'],
   snapshot: ['timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],
-  members: ['add', 'remove'],
+  members: ['add', 'remove', 'timeoutMs'],
+  memberList: ['timeoutMs'],
   ready: ['maxLagMs'],
   events: ['sinceMs'],
 } as const;

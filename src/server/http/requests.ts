@@ -35,10 +35,7 @@ interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
 export interface HttpOwner extends Pick<DrilledNode, 'faults'> {
   /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
   core(): (HttpCore & ReturnType<DrilledNode['core']>) | null;
-  /**
-   * Begins to add or remove a member. Returns false if nothing has to change. Called only while `core()` is not null.
-   */
-  changeMembers(wish: MemberWish): boolean;
+  readonly changeMembers: HttpNode['changeMembers'];
   nextId(): ConnectionId;
   status(): NodeStatus;
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
@@ -107,7 +104,8 @@ export class HttpRequests
       metrics: () => this.metrics(),
       submit: (message, response) => this.submit(message, caller, response, address),
       transfer: (to) => this.transfer(to),
-      changeMembers: (wish) => this.changeMembers(wish),
+      catchUp: (timeoutMs) => this.catchUp(timeoutMs),
+      changeMembers: (wish, timeoutMs) => this.changeMembers(wish, timeoutMs),
       takeSnapshot: (timeoutMs) => this.takeSnapshot(timeoutMs, caller),
       backedUp: () => this.backedUp(),
     };
@@ -208,9 +206,13 @@ export class HttpRequests
         `${id} is short of disk space and cannot make a snapshot; use another node`,
       );
     }
+    await this.catchUp(timeoutMs);
+    return await this.#core().takeSnapshot(caller);
+  }
+
+  async catchUp(timeoutMs: number): Promise<void> {
     const answer = await this.submit({ ...BARRIER, timeoutMs }, 'node');
     if (answer.type === 'failed') throw fromFailedMessage(answer);
-    return await this.#core().takeSnapshot(caller);
   }
 
   async backedUp(): Promise<void> {
@@ -231,9 +233,10 @@ export class HttpRequests
     return this.#backups.date;
   }
 
-  changeMembers(wish: MemberWish): boolean {
-    this.#core();
-    return this.#owner.changeMembers(wish);
+  async changeMembers(wish: MemberWish, timeoutMs: number): Promise<boolean> {
+    // A leader that was replaced without noticing would otherwise answer "nothing to change" from an old membership.
+    await this.catchUp(timeoutMs);
+    return await this.#owner.changeMembers(wish, timeoutMs);
   }
 
   #core(): Pick<HttpCore, 'post' | 'takeSnapshot'> {

@@ -13,17 +13,17 @@ import { asksForDashboard, serveDashboard } from './dashboard-files.ts';
 import { serveDrill } from './serve-drill.ts';
 import { sendError, sendJson, sendMayRead, sendNotAllowed, sendText } from './answers.ts';
 import { serveCompact, serveKey } from './kv.ts';
-import { checkNames, flag, whole } from './params.ts';
+import { checkNames, flag, timeoutOf, whole } from './params.ts';
 import { HttpTarget } from './target.ts';
 import { CONTENT_TYPE } from '../metrics/exposition.ts';
-import type { NodeStatus } from '../status/node-status.ts';
+import { notReady } from '../status/readiness.ts';
 import type { HttpNode } from './http-node.ts';
 
 const INDEX = `Quorate node. A browser shows the dashboard here.
 
 GET    /livez                      200 while the process answers
 GET    /startupz                   200 once the node has joined its cluster and opened its log
-GET    /readyz?maxLagMs=N          200 while the node has a leader and is caught up
+GET    /readyz?maxLagMs=N          200 while the node has a leader, is caught up, and has a committed vote
 GET    /leader                     200 on the leader only
 GET    /health, /version           the same for clients of etcd, whose JSON API is at /v3/ (docs/etcd.md)
 GET    /metrics                    for Prometheus; docs/metrics.md says what each means
@@ -35,15 +35,16 @@ GET    /v1/kv/?prefix=P&limit=N    records as JSON; for the next page add ?after
 PUT    /v1/kv/KEY                  the body becomes the value; ?ifAbsent, ?ifPresent, ?ifRevision=N, ?ifVersion=N, ?lease=ID
 POST   /v1/kv/KEY?increment=N      atomic counter
 DELETE /v1/kv/KEY
-POST   /v1/members?add=ID          adds a node; only on the leader
-POST   /v1/members?remove=ID       removes a node; only on the leader
+GET    /v1/members                 the members, including every change that was answered before
+POST   /v1/members?add=ID          lets a node join, and answers when that is committed; only on the leader
+POST   /v1/members?remove=ID       removes a node, and answers when that is committed; only on the leader
 POST   /v1/compact?revision=N      removes the history before revision N
 POST   /v1/transfer?to=ID          makes another node the leader; only on the leader. Without ?to, the node with the newest log
 POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allowed: leader-pause or leader-isolate;
                                    ?dryRun only checks whether a drill is possible
 GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore
 
-members, compact, transfer, drill and snapshot need this header, which web pages cannot add:
+Changes of members, compact, transfer, drill and snapshot need this header, which web pages cannot add:
 curl -H '${ORDER_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 
@@ -64,6 +65,7 @@ async function answer(request: IncomingMessage, response: ServerResponse, node: 
     if (origin !== undefined) response.setHeader('access-control-allow-origin', origin);
     if (origin !== undefined && request.method === 'OPTIONS') return sendMayRead(response);
     if (url.path.startsWith('/v1/kv/')) return await serveKey(request, response, url, node);
+    if (url.path === '/v1/members' && request.method === 'GET') return await listMembers(response, url, node);
     const order = ORDERS.get(url.path);
     if (order !== undefined) {
       if (refuseOrder(request, response, order.method)) return;
@@ -133,7 +135,10 @@ const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
       operation: 'members',
       method: 'POST',
       need: ALL,
-      target: ({ searchParams }) => Array.from(searchParams, ([change, id]) => `${change} ${id}`).join(' '),
+      target: ({ searchParams }) =>
+        ['add', 'remove']
+          .flatMap((change) => searchParams.getAll(change).map((id) => `${change} ${id}`))
+          .join(' '),
       serve: serveMembers,
     },
   ],
@@ -196,14 +201,24 @@ async function serveTransfer(response: ServerResponse, url: HttpTarget, node: Ht
   return sendJson(response, 200, { leader, term, leaderlessMs });
 }
 
-/** Adds or removes a member. Responds as soon as the change has begun; /v1/status shows when it is complete. */
-function serveMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): void {
+async function listMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+  node.require({ right: 'observe' }, url.path);
+  checkNames('memberList', url);
+  await node.catchUp(timeoutOf(url));
+  const { members, invited } = node.status();
+  sendJson(response, 200, { members, invited });
+}
+
+/** Adds or removes a member. Responds when the change is committed. */
+async function serveMembers(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkNames('members', url);
   const [add, remove] = [url.searchParams.get('add'), url.searchParams.get('remove')];
   if ((add === null) === (remove === null))
     throw new QuorateError('INVALID_ARGUMENT', 'POST needs ?add=ID or ?remove=ID');
-  const isChanging = node.changeMembers({ type: add === null ? 'remove' : 'add', id: add ?? remove ?? '' });
-  sendJson(response, 200, { isChanging });
+  const wish = { type: add === null ? 'remove' : 'add', id: add ?? remove ?? '' } as const;
+  const hasChanged = await node.changeMembers(wish, timeoutOf(url));
+  const { members, invited } = node.status();
+  sendJson(response, 200, { hasChanged, members, invited });
 }
 
 function serveHealth(response: ServerResponse, url: HttpTarget, node: HttpNode): void {
@@ -246,34 +261,6 @@ function verdict(response: ServerResponse, refusal: string | null): void {
 function serveEtcdHealth(response: ServerResponse, refusal: string | null): void {
   const health = { health: String(refusal === null), reason: refusal ?? '' };
   sendJson(response, refusal === null ? 200 : 503, health);
-}
-
-type Readiness = Pick<
-  NodeStatus,
-  | 'phase'
-  | 'waitingFor'
-  | 'leader'
-  | 'leaderHeardMsAgo'
-  | 'isBehind'
-  | 'appliedIndex'
-  | 'commitIndex'
-  | 'digest'
->;
-
-/** Returns why the node is not ready, or null if it is. */
-export function notReady(status: Readiness, maxLagMs: number | null): string | null {
-  if (status.phase !== 'serving') return status.waitingFor;
-  if (status.leader === null) return 'no leader';
-  if (status.isBehind) return 'fetching a snapshot, or the commit index is not known yet';
-  if (maxLagMs !== null && status.leaderHeardMsAgo > maxLagMs)
-    return `the leader was last heard ${status.leaderHeardMsAgo} ms ago`;
-  const lag = status.commitIndex - status.appliedIndex;
-  if (lag <= 0) return null;
-  // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its
-  // own message, because it ends by itself and normally affects all nodes at once.
-  return status.digest === ''
-    ? `${lag} entries wait until an operation on many keys is done`
-    : `${lag} entries behind`;
 }
 
 function invalid(error: unknown): QuorateError {

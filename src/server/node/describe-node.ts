@@ -18,6 +18,7 @@ import { NEVER_SCRUBBED } from '../integrity/scrubber.ts';
 import { Meters } from '../metrics/meters.ts';
 import type { HeapStatus } from '../space/heap-watch.ts';
 import type { MemberStatus, NodeStatus, TablesStatus } from '../status/node-status.ts';
+import { hasVote, notReady, type Readiness } from '../status/readiness.ts';
 import type { CoreLifecycle } from './core-lifecycle.ts';
 import type { NodeCore } from './node-core.ts';
 
@@ -66,6 +67,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
   const { syncs, wakes } = core?.meters ?? NOTHING;
   const now = started.machine.clock.now();
   const wall = wallClock(started, now);
+  const { members, invited } = sources.peers?.members.list(core?.raft ?? null) ?? listOf(settings);
   return {
     id: settings.id,
     version: PACKAGE_VERSION,
@@ -90,7 +92,8 @@ export function describeNode(sources: StatusSources): NodeStatus {
     tables: core === null ? null : tablesStatus(core.machine),
     openRequests: core?.loop.openRequests ?? 0,
     connections: sources.connections,
-    members: (sources.peers?.members.list ?? listOf(settings)).map((member) => memberStatus(member, sources)),
+    members: members.map((member) => memberStatus(member, sources)),
+    invited,
     recent: { syncs: syncs.status(now), wakes: wakes.status(now) },
     leaderChanges: sources.recentEvents.leaders.changes(now),
     settings: sharedSettings(settings),
@@ -154,6 +157,7 @@ type ConsensusStatus = Pick<
   | 'appliedIndex'
   | 'snapshotIndex'
   | 'isBehind'
+  | 'hasVote'
   | 'revision'
   | 'clusterTimeMs'
   | 'keyCount'
@@ -163,25 +167,37 @@ type ConsensusStatus = Pick<
 function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
   const raft = core?.raft.status();
   const machine = core?.machine;
-  const leader = raft?.leader ?? null;
   return {
+    ...progressOf(core),
     role: raft?.role ?? 'follower',
     term: raft?.term ?? 0,
-    leader: leader === null ? null : nameOf(leader),
     ledForMs: core?.loop.view.ledForMs(now) ?? -1,
     leaderHeardMsAgo: raft === undefined || raft.leader === null ? -1 : heardMsAgo(raft, now),
     patience: core?.raft.patience(now) ?? 1,
     logBaseIndex: raft?.base.index ?? 0,
     lastIndex: raft?.last.index ?? 0,
     durableIndex: raft?.durableIndex ?? 0,
-    commitIndex: raft?.leaderCommitted ?? raft?.committed ?? 0,
     appliedIndex: machine?.appliedIndex ?? 0,
     snapshotIndex: core?.snapshotIndex ?? 0,
-    isBehind: core?.isBehind === true || (raft?.leader !== null && raft?.leaderCommitted === null),
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,
     keyCount: machine?.keyCount ?? 0,
     digest: machine?.isUnfinished === false ? shownDigest(machine.digest()) : '',
+  };
+}
+
+type Progress = Pick<Readiness, 'leader' | 'isBehind' | 'hasVote' | 'commitIndex' | 'appliedIndex'>;
+
+function progressOf(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): Progress {
+  if (core === null)
+    return { leader: null, isBehind: false, hasVote: false, commitIndex: 0, appliedIndex: 0 };
+  const { leader, leaderCommitted, committed, applied } = core.raft.status();
+  return {
+    leader: leader === null ? null : nameOf(leader),
+    isBehind: core.isBehind || (leader !== null && leaderCommitted === null),
+    hasVote: hasVote(core.raft),
+    commitIndex: leaderCommitted ?? committed,
+    appliedIndex: applied,
   };
 }
 
@@ -204,18 +220,8 @@ function memberStatus(
   };
 }
 
-/**
- * Whether the node is ready: it is a voter, knows a leader, and has applied everything that was committed. In a rolling
- * restart, the operator may then restart the next node.
- */
+/** Whether a node with this core is ready. It is called after every turn, so it does not build the whole status. */
 export function serves(core: Pick<NodeCore, 'isBehind' | 'raft'> | null): boolean {
-  const status = core?.raft.status();
-  return (
-    status !== undefined &&
-    core?.isBehind === false &&
-    status.membership.voters.includes(status.id) &&
-    status.leader !== null &&
-    status.leaderCommitted !== null &&
-    status.applied >= status.leaderCommitted
-  );
+  const rest = { phase: 'serving', waitingFor: '', leaderHeardMsAgo: 0, digest: '' } as const;
+  return notReady({ ...rest, ...progressOf(core) }, null) === null;
 }

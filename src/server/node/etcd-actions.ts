@@ -15,9 +15,11 @@ import { atMinimumPace, saveBackup } from '../http/serve-backup.ts';
 const ALL: Need = { right: 'all' };
 
 export function actionsOf(node: HttpNode): Omit<ClusterActions, 'logIn'> {
-  const change = async (wish: MemberWish): Promise<void> => {
+  const change = async (wish: MemberWish, timeoutMs: number): Promise<void> => {
     node.require(ALL, 'members');
-    await audited(node, 'members', `${wish.type} ${wish.id}`, () => void node.changeMembers(wish));
+    await audited(node, 'members', `${wish.type} ${wish.id}`, async () => {
+      await node.changeMembers(wish, timeoutMs);
+    });
   };
   return {
     observe: (method) => node.require({ right: 'observe' }, method),
@@ -29,8 +31,8 @@ export function actionsOf(node: HttpNode): Omit<ClusterActions, 'logIn'> {
         if (!outcome.ok) throw new QuorateError('TRANSFER_REFUSED', outcome.reason);
       });
     },
-    addMember: async (id) => await change({ type: 'add', id }),
-    removeMember: async (id) => await change({ type: 'remove', id }),
+    addMember: async (id, timeoutMs) => await change({ type: 'add', id }, timeoutMs),
+    removeMember: async (id, timeoutMs) => await change({ type: 'remove', id }, timeoutMs),
     saveSnapshot: async (timeoutMs, send) => {
       node.require({ right: 'snapshot' }, 'snapshot');
       await audited(node, 'snapshot', 'all keys', async () => {

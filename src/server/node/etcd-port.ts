@@ -8,8 +8,8 @@ import type { BulkPauses } from '../clients/bulk-pauses.ts';
 import type { HostClock, NodeHost } from '../contract/host.ts';
 import type { ListenerHandlers, SenderOfCall } from '../contract/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
-import { notReady } from '../http/routes.ts';
 import type { NodeStatus } from '../status/node-status.ts';
+import { notReady } from '../status/readiness.ts';
 import { actionsOf } from './etcd-actions.ts';
 
 export interface EtcdOwner {
@@ -134,6 +134,7 @@ export class EtcdPort implements EtcdNode {
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
       valueBytes: values.memoryBytes + values.coldBytes,
+      hasVote: status.hasVote,
       notReady: notReady(status, null),
       full: Array.from(full, (name) => memberNumber(clusterId, name)),
       members: members.map(({ id, role, peer, client }) => ({
@@ -143,6 +144,7 @@ export class EtcdPort implements EtcdNode {
         clientUrl: urlOf(client),
         isLearner: role === 'learner',
       })),
+      invited: status.invited,
     };
   }
 

@@ -13,6 +13,7 @@ import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import { ClientMemory } from '../clients/client-memory.ts';
 import { ClientPort } from '../clients/client-port.ts';
+import { AskedChanges } from '../cluster/asked-changes.ts';
 import type { MemberWish } from '../cluster/changes.ts';
 import { openOwnDirectory } from '../cluster/own-directory.ts';
 import { Peers } from '../cluster/peers.ts';
@@ -49,6 +50,7 @@ export class RunningNode {
   readonly #clients: ClientPort;
   readonly #http: HttpRequests;
   readonly #etcd: EtcdPort;
+  readonly #changes: AskedChanges;
   readonly #failovers: FailoverRecords;
   readonly #disk: DiskWatch;
   readonly #heap: HeapWatch | null;
@@ -85,6 +87,11 @@ export class RunningNode {
       clock: host.clock,
       memory: this.#memory,
     });
+    this.#changes = new AskedChanges({
+      clock: host.clock,
+      raft: () => (this.#closing === null ? (this.core?.raft ?? null) : null),
+      begin: (wish) => this.changeMembers(wish),
+    });
     this.#http = new HttpRequests(
       {
         core: () => this.core,
@@ -95,7 +102,7 @@ export class RunningNode {
         faults: host.faults,
         rules: host.rules,
         audit: host.audit,
-        changeMembers: (wish) => this.changeMembers(wish),
+        changeMembers: (wish, timeoutMs) => this.#changes.make(wish, timeoutMs),
       },
       settings.limits,
       new HttpBodies(this.#memory, host.clock, limits.callerWeights),
@@ -136,7 +143,10 @@ export class RunningNode {
     this.#ready.promise.catch(() => {});
   }
 
-  /** Resolves when the node first serves: it has a leader and has applied everything that was committed. */
+  /**
+   * Resolves when the node is first ready: it has a leader, has applied everything that was committed, and the final
+   * membership with its vote is committed.
+   */
   get ready(): Promise<void> {
     return this.#ready.promise;
   }
@@ -286,6 +296,7 @@ export class RunningNode {
     else this.#phase = 'starting';
     this.#clients.closeAll();
     this.#http.closeAll('behind');
+    this.#changes.look();
   }
 
   #founded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
@@ -325,6 +336,7 @@ export class RunningNode {
   #endOfTurn(): void {
     this.#peers?.flush();
     this.#clients.flush();
+    this.#changes.look();
     const { core } = this;
     const loss = core === null ? null : this.#recentEvents.turn(core);
     if (core?.loop.view.isLeader === true && loss !== null)
@@ -406,6 +418,7 @@ export class RunningNode {
     this.#life?.halt();
     this.#clients.closeAll();
     this.#http.closeAll('stopping');
+    this.#changes.look();
     await this.#etcd.close();
     await this.#peers?.close();
     if (this.#listeners !== null) await closeAll(Object.values(this.#listeners));

@@ -55,6 +55,11 @@ export interface NodeStatus {
    * until then. Also true while the leader has not yet reported its commit index to this node.
    */
   readonly isBehind: boolean;
+  /**
+   * True if this node knows that the final membership with its vote is committed. False while it joins, also after it
+   * has lost its data, and once its removal has begun.
+   */
+  readonly hasVote: boolean;
   readonly revision: number;
   readonly clusterTimeMs: number;
   readonly keyCount: number;
@@ -85,7 +90,10 @@ export interface NodeStatus {
   readonly tables: TablesStatus | null;
   readonly openRequests: number;
   readonly connections: number;
+  /** The newest membership that this node knows to be committed. `GET /v1/members` first asks the leader. */
   readonly members: readonly MemberStatus[];
+  /** The names that `member add` has allowed to join, and that have not joined yet. */
+  readonly invited: readonly string[];
   /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
   readonly recent: {
     /** The duration of log writes, from passing a batch to the log store until it is durable. */
@@ -146,8 +154,8 @@ export interface TablesStatus {
 export interface MemberStatus {
   readonly id: string;
   /**
-   * The member's role. A `learner` receives the log but does not count towards a majority. A `leaving` member is being
-   * removed, and the removal is not committed yet.
+   * The member's role. A `learner` receives the log, and the final membership with its vote is not committed yet. A
+   * `leaving` member is being removed, and the final membership without it is not committed yet.
    */
   readonly role: MemberFacts['role'];
   readonly peer: string;

@@ -129,6 +129,13 @@ describe('the status of a cluster', () => {
     );
   });
 
+  test('is not healthy while a running member does not know that its vote is committed', () => {
+    const members = membersFor('n1');
+    expect(unhealthy(report({ members }, {}, { hasVote: false }))).toBe(
+      'joining or leaving, and without a vote: n3',
+    );
+  });
+
   test('is healthy if all members answer, even if other endpoints do not', () => {
     expect(unhealthy(heard(['n1', 'n2', 'n3'], ['a:1']))).toBeNull();
   });

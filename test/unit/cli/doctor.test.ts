@@ -94,6 +94,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['node-behind n2'],
       { n2: { appliedIndex: 60_001 } },
     ],
+    [
+      'a node that has not got its vote back',
+      { n2: { hasVote: false } },
+      ['quorum-at-risk n2', 'node-recovering n2'],
+      {},
+    ],
     ['a node that fetches a snapshot', { n2: { isBehind: true } }, ['node-behind n2'], {}],
     [
       'two states',

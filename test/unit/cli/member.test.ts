@@ -18,7 +18,7 @@ class Leader {
     this.asked += 1;
     const refusal = this.hears(this.asked);
     response.statusCode = refusal === null ? 200 : 409;
-    response.end(JSON.stringify(refusal === null ? { isChanging: true } : { code: refusal, message: 'no' }));
+    response.end(JSON.stringify(refusal === null ? { hasChanged: true } : { code: refusal, message: 'no' }));
   });
   readonly id: string;
   client = '';
@@ -127,6 +127,16 @@ test('member remove succeeds even if the node that it removes is the only given 
     return null;
   };
   expect(await change('remove', 'n1', n1)).toBe('n2\n');
+});
+
+test('member add does not report a voter that has lost its data and is still rejoining', async () => {
+  const n1 = await Leader.open('n1');
+  n1.hears = (time) => {
+    n1.members = [n1.member, { id: 'n2', role: 'voter', client: '', linked: time === 2 }];
+    return null;
+  };
+  await change('add', 'n2', n1);
+  expect(n1.asked).toBe(2);
 });
 
 test('the command does not wait forever for a new node that is unreachable', async () => {

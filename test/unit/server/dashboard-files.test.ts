@@ -24,6 +24,7 @@ const node: HttpNode = {
   submit: nobody,
   drills: new Drills({ faults: undefined, status: nobody, core: nobody, submit: nobody }),
   transfer: nobody,
+  catchUp: nobody,
   changeMembers: nobody,
   caller: 'token:ci',
   backedUp: nobody,

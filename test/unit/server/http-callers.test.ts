@@ -59,7 +59,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/kv/a': KEYS,
   '/v1/compact': ['POST'],
   '/v1/drill': ['POST'],
-  '/v1/members': ['POST'],
+  '/v1/members': ['GET', 'POST'],
   '/v1/transfer': ['POST'],
 };
 const ROUTES = { ...OPEN, ...GUARDED };
@@ -144,7 +144,8 @@ const node: HttpNode = {
   metrics: () => '',
   submit: unavailable,
   transfer: unavailable,
-  changeMembers: () => false,
+  catchUp: unavailable,
+  changeMembers: () => Promise.resolve(false),
   takeSnapshot: unavailable,
   caller: 'token:ci',
   backedUp: () => Promise.resolve(),

@@ -3,6 +3,7 @@ import type { Entry } from '../../../src/raft/contract/entry.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { nodeId } from '../storage/log-calls.ts';
 import { Bench, get, heartbeat, HEARTBEAT_MS, increment, N1, N2, renew, write } from './loop-bench.ts';
 import { serves } from '../../../src/server/node/describe-node.ts';
 
@@ -50,6 +51,33 @@ describe('entries that the last leader committed without informing anyone', () =
 });
 
 describe('a follower', () => {
+  const [N3, N4, FORMER] = [nodeId('n3'), nodeId('n4'), nodeId('n0')];
+  const [NEW, OLD] = [
+    [N1, N2, N3],
+    [FORMER, N2, N3],
+  ];
+  const learner = { voters: OLD, outgoing: [], learners: [N1] };
+  const joint = { voters: NEW, outgoing: OLD, learners: [] };
+  const final = { ...joint, outgoing: [] };
+
+  it.each([
+    ['is a learner', [learner], 2, false],
+    ['has its vote in an uncommitted joint membership', [learner, joint], 2, false],
+    ['has its vote in a committed joint membership', [learner, joint], 3, false],
+    ['has its vote in an uncommitted final membership', [learner, joint, final], 3, false],
+    ['has its vote in a committed final membership', [learner, joint, final], 4, true],
+    ['votes before and after a change', [{ voters: [...NEW, N4], outgoing: NEW, learners: [] }], 2, true],
+    ['is being removed', [{ voters: [N2, N3], outgoing: NEW, learners: [] }], 1, false],
+  ])('is ready only with a committed vote; here it %s', (_what, memberships, committed, isReady) => {
+    const bench = new Bench(['n1', 'n2', 'n3']);
+    bench.follow(10);
+    const changes = memberships.map(
+      (membership, at): Entry => ({ kind: 'membership', index: at + 2, term: 1, membership }),
+    );
+    told(bench, 20, 1, [noop(1, 1), ...changes], committed);
+    expect(serves({ isBehind: false, raft: bench.raft })).toBe(isReady);
+  });
+
   it('is not ready while it lacks entries that its leader has committed', () => {
     const bench = new Bench(['n1', 'n2', 'n3']);
     bench.follow(10);

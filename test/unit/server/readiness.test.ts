@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { notReady } from '../../../src/server/http/routes.ts';
+import { notReady } from '../../../src/server/status/readiness.ts';
 
 const READY = {
   phase: 'serving',
@@ -7,6 +7,7 @@ const READY = {
   leader: 'n1',
   leaderHeardMsAgo: 5,
   isBehind: false,
+  hasVote: true,
   appliedIndex: 7,
   commitIndex: 7,
   digest: '51ab',
@@ -19,6 +20,11 @@ test.each([
     what: 'with blocked writes is not ready',
     status: { commitIndex: 9, digest: '' },
     reason: '2 entries wait until an operation on many keys is done',
+  },
+  {
+    what: 'without a committed vote is not ready',
+    status: { hasVote: false },
+    reason: 'not a voter: the node is still joining, or is being removed',
   },
   { what: 'whose deletion blocks nothing is ready', status: { digest: '' }, reason: null },
 ])('a node $what', ({ status, reason }) => {

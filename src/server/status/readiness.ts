@@ -1,0 +1,55 @@
+/**
+ * Decides whether a node is ready. The `ready` line, `node.ready`, `/readyz` and the health checks of the etcd API all
+ * use `notReady`. Ready means that the node serves current data, and that an operator may take down the next node.
+ */
+import type { Raft } from '../../raft/raft.ts';
+import type { NodeStatus } from './node-status.ts';
+
+export type Readiness = Pick<
+  NodeStatus,
+  | 'phase'
+  | 'waitingFor'
+  | 'leader'
+  | 'leaderHeardMsAgo'
+  | 'isBehind'
+  | 'hasVote'
+  | 'appliedIndex'
+  | 'commitIndex'
+  | 'digest'
+>;
+
+/** Returns why the node is not ready, or null if it is. */
+export function notReady(status: Readiness, maxLagMs: number | null): string | null {
+  if (status.phase !== 'serving') return status.waitingFor;
+  if (status.leader === null) return 'no leader';
+  if (status.isBehind) return 'fetching a snapshot, or the commit index is not known yet';
+  if (!status.hasVote) return 'not a voter: the node is still joining, or is being removed';
+  if (maxLagMs !== null && status.leaderHeardMsAgo > maxLagMs)
+    return `the leader was last heard ${status.leaderHeardMsAgo} ms ago`;
+  const lag = status.commitIndex - status.appliedIndex;
+  if (lag <= 0) return null;
+  // The state digest is empty while the state machine is applying an operation on many keys. The resulting lag gets its
+  // own message, because it ends by itself and normally affects all nodes at once.
+  return status.digest === ''
+    ? `${lag} entries wait until an operation on many keys is done`
+    : `${lag} entries behind`;
+}
+
+/**
+ * Whether this node knows that a final membership with its vote is committed, and has not seen its removal begin. In
+ * this example D replaces C, which has lost its data:
+ *
+ *   newest committed membership    D has a vote    if A is lost now
+ *   ABC, and D as a learner        no              B and D are no majority of ABC
+ *   ABC and ABD (joint)            no              the same, unless B or D has the final membership by chance
+ *   ABD                            yes             D has the final membership. B has at least the joint one, so it
+ *                                                  connects to D, and the two elect a leader
+ *
+ * A and B keep their votes throughout, so a change of members does not take them out of a load balancer.
+ */
+export function hasVote(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
+  const { id, membership, committed } = raft.status();
+  const { voters, outgoing } = raft.membershipAt(committed);
+  const isSettled = voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));
+  return isSettled && membership.voters.includes(id);
+}
