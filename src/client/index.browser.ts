@@ -10,9 +10,10 @@ import type { OpenSocket, Platform } from './requests/platform.ts';
 export * from './public-names.ts';
 
 /**
- * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves as soon as one node has answered,
- * and connects to the other nodes in the background. Rejects with UNAVAILABLE if no node answers within `timeoutMs`.
- * Rejects with UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have refused.
+ * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. Resolves when all addresses have answered
+ * or failed, and at most 250 ms after the first answer. Rejects with WRONG_CLUSTER if they lead to two clusters, and
+ * with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or
+ * PROTOCOL_MISMATCH as soon as all nodes have refused.
  *
  * The nodes must allow the origin of the page. A page that was loaded over HTTPS needs `quorates://` and a browser that
  * trusts the CA of the nodes.
@@ -75,4 +76,6 @@ const browser: Platform = {
   ...platformWith({ clearTimeout, performance, setTimeout }),
   openSocket,
   endOfTurn: (run) => queueMicrotask(run),
+  // oxlint-disable-next-line no-console -- a page has no other channel for warnings
+  warn: (warning) => console.warn(warning),
 };

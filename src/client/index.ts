@@ -23,9 +23,9 @@ export * from './public-names.ts';
 
 /**
  * Connects to a cluster: `await connect('quorate://a:7400,b:7400,c:7400')`. A `quorates://` URL enables TLS. Resolves
- * as soon as one node has answered, and connects to the other nodes in the background. Rejects with UNAVAILABLE if no
- * node answers within `timeoutMs`. Rejects with UNAUTHENTICATED, WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all
- * nodes have refused.
+ * when all addresses have answered or failed, and at most 250 ms after the first answer. Rejects with WRONG_CLUSTER if
+ * they lead to two clusters, and with UNAVAILABLE if no node answers within `timeoutMs`. Rejects with UNAUTHENTICATED,
+ * WRONG_CLUSTER or PROTOCOL_MISMATCH as soon as all nodes have refused.
  */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Db> {
   // Read the certificate folder now, so that a wrong path is reported before any connection is attempted.
@@ -153,6 +153,7 @@ const node: Platform = {
   openSocket,
   endOfTurn: (run) => setImmediate(run),
   who: () => `${hostname()} pid ${process.pid}`,
+  warn: (warning) => process.emitWarning(warning),
   trace: {
     isOn: () => calls.hasSubscribers,
     run: (call, begin) => calls.tracePromise(begin, call),

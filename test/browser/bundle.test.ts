@@ -13,7 +13,7 @@ import type { connect } from '../../src/client/index.browser.ts';
 import { found, record, ScriptedNode, written } from '../unit/client/scripted-node.ts';
 
 /** A page loads this before it can show anything, so an increase must be a deliberate decision. */
-const GZIP_KIB_MAX = 53;
+const GZIP_KIB_MAX = 54;
 
 interface Sdk {
   readonly connect: typeof connect;
@@ -89,12 +89,12 @@ test('the bundle is small enough for a page', () => {
 test('the bundle reads and writes with the WebSocket of a browser', async () => {
   vi.stubGlobal('WebSocket', WebSocket);
   await using node = await ScriptedNode.start({
-    write: (message, to) => to.say(written(message.id, 8)),
+    write: (message, to) => to.say(written(message.id, 7)),
     read: (message, to) => to.say(found(message, [record('a', 'b')])),
   });
   const sdk = await loaded();
   await using db = await sdk.connect(node.url);
-  expect(await db.put('a', 'b')).toMatchObject({ revision: 8 });
+  expect(await db.put('a', 'b')).toMatchObject({ revision: 7 });
   const [first, second] = await Promise.all([db.get('a'), db.get('a')]);
   expect([first?.text(), second?.key]).toEqual(['b', 'a']);
   expect(node.conversations[0]?.frames.map((frame) => frame.length)).toEqual([1, 1, 2]);
@@ -126,7 +126,7 @@ test('a page sends its token as a subprotocol and only over TLS, and gets a clos
 
 test('the bundle reads and writes in Jest with jsdom, which has no TextDecoder', async () => {
   await using node = await ScriptedNode.start({
-    write: (message, to) => to.say(written(message.id, 8)),
+    write: (message, to) => to.say(written(message.id, 7)),
     read: (message, to) => to.say(found(message, [record('a', 'Grüße')])),
   });
   const { code: commonJs } = await transform(code, { format: 'cjs' });
@@ -134,7 +134,7 @@ test('the bundle reads and writes in Jest with jsdom, which has no TextDecoder',
   runInContext(commonJs, simulated);
   const sdk: Sdk = runInContext('module.exports', simulated);
   const db = await sdk.connect(node.url);
-  expect(await db.put('Grüße', 'Grüße'.repeat(20))).toMatchObject({ revision: 8 });
+  expect(await db.put('Grüße', 'Grüße'.repeat(20))).toMatchObject({ revision: 7 });
   expect((await db.get('a'))?.text()).toBe('Grüße');
   await db.close();
 });

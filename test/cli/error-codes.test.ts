@@ -62,7 +62,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   INTERNAL: 'test/unit/client/scan.test.ts',
   UNAUTHENTICATED: 'test/unit/server/access.test.ts',
   PERMISSION_DENIED: 'test/process/access-rules.test.ts',
-  HISTORY_FORKED: 'test/unit/wire/errors.test.ts',
+  HISTORY_FORKED: 'test/unit/client/engine-histories.test.ts',
   WRONG_NODE: 'test/cli/start.test.ts',
   INCARNATION_FENCED: 'test/unit/server/place-search.test.ts',
   EPOCH_FENCED: 'test/unit/server/cluster-members.test.ts',

@@ -168,4 +168,28 @@ export const CLIENT = [
         this.#open(plan, late, Infinity);`,
     finder: { test: 'test/unit/client/watch.test.ts' },
   },
+  {
+    name: 'client-takes-first-cluster',
+    harm: 'A new client uses the cluster that answers first, which may be a forgotten node from before a restore.',
+    file: 'src/client/engine/connections.ts',
+    find: 'this.#settlesAt = options.clusterId === null ? Infinity : null;',
+    replace: 'this.#settlesAt = null;',
+    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+  },
+  {
+    name: 'client-accepts-older-history',
+    harm: 'A client goes on with a cluster that has lost writes which the client has seen, and keeps its locks.',
+    file: 'src/client/engine/requests.ts',
+    find: 'request.seenBefore = this.#seen.revision;',
+    replace: 'request.seenBefore = 0;',
+    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+  },
+  {
+    name: 'client-writes-before-checking',
+    harm: 'After an outage a client writes to a cluster that has lost its earlier writes, and learns that only from the reply.',
+    file: 'src/client/engine/requests.ts',
+    find: "if (link === null || (this.#seen.state === 'asking' && isWrite(request))) break;",
+    replace: 'if (link === null) break;',
+    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+  },
 ];

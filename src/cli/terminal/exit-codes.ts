@@ -61,6 +61,8 @@ const MAY_HAVE_APPLIED: ReadonlySet<ErrorCode> = new Set([
   'NO_QUORUM',
   'SHUTTING_DOWN',
   'FRAME_INVALID',
+  'WRONG_CLUSTER',
+  'HISTORY_FORKED',
   // With these three errors, the cluster can no longer tell whether the write took effect.
   'SESSION_EXPIRED',
   'SESSION_NOT_OWNED',

@@ -290,7 +290,7 @@ export interface ConnectOptions {
   /**
    * The expected cluster id. Nodes of any other cluster are refused with WRONG_CLUSTER.
    *
-   * @default the cluster of the first node that answers
+   * @default the cluster to which the addresses of the URL lead; if they lead to two, the client uses neither
    */
   readonly clusterId?: string | undefined;
 

@@ -3,6 +3,9 @@
  * connect, ping and disconnect. Each address goes through these phases:
  *
  *   idle ──► dialing ──► open ──► idle, with a backoff that grows with each consecutive failure
+ *
+ * Unless the options name a cluster id, the client settles on a cluster only when every address of its URL has answered
+ * or failed once, or `SEEDS_MS` after the first handshake. If it has met two clusters by then, it uses neither.
  */
 import type { ServerMessage, Topology } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -10,11 +13,11 @@ import { fromFailedMessage } from '../../wire/failures.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
 import { ClusterView, leaderAmong, whereMembersAre } from './cluster-view.ts';
 import { Endpoint, isForGood } from './state/endpoint.ts';
-import { brokenProtocol, unreachable, wentSilent } from './state/failures.ts';
+import { brokenProtocol, twoClusters, unreachable, wentSilent } from './state/failures.ts';
 import { type ConnectionId, Link } from './state/link.ts';
 import type { Outbox } from './state/outbox.ts';
 import type { Random } from './rules/retry-policy.ts';
-import { DIAL_MS, DISCOVERED_MS, ENDPOINTS_MAX, type Millis } from './rules/timing.ts';
+import { DIAL_MS, DISCOVERED_MS, ENDPOINTS_MAX, type Millis, SEEDS_MS } from './rules/timing.ts';
 
 export interface ConnectionsOptions {
   /** The addresses from the connection URL, as `host:port`. There must be at least one. */
@@ -33,7 +36,8 @@ export interface Dial {
 }
 
 export interface ConnectionEvents {
-  linkUp(link: Link): void;
+  /** Called when a connection is established while the client has no other. */
+  connected(): void;
   /** Called when an established connection is closed. Its requests in flight will never be answered. */
   linkLost(link: Link, failure: QuorateError, now: Millis): void;
 }
@@ -61,14 +65,35 @@ export class Connections {
   #dials: Dial[] = [];
   #hangUps: ConnectionId[] = [];
   #nextConnection: ConnectionId = 1;
+  #seedsMs = SEEDS_MS;
+  /** When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled. */
+  #settlesAt: Millis | null;
 
   constructor({ options, random, outbox, events }: ConnectionsParts) {
     this.#options = options;
     this.#random = random;
     this.#outbox = outbox;
     this.#events = events;
+    this.#settlesAt = options.clusterId === null ? Infinity : null;
     this.view = new ClusterView(options.clusterId);
     for (const address of options.seeds) this.#endpoints.set(address, new Endpoint(address, true, null));
+  }
+
+  /** Whether the client has stopped waiting for the addresses of its URL to name their cluster. */
+  get isSettled(): boolean {
+    return this.#settlesAt === null;
+  }
+
+  /** Shortens the wait for the addresses of the URL, so that it leaves time for a call with this timeout. */
+  hurry(timeoutMs: Millis): void {
+    this.#seedsMs = Math.min(this.#seedsMs, timeoutMs / 4);
+  }
+
+  /** Returns an error if an address leads to another cluster, and the program has not named one; otherwise null. */
+  conflict(): QuorateError | null {
+    const endpoints = [...this.#endpoints.values()];
+    const isOther = endpoints.some(({ failure }) => failure?.code === 'WRONG_CLUSTER');
+    return isOther && this.#options.clusterId === null ? twoClusters(endpoints, this.view.clusterId) : null;
   }
 
   get endpoints(): Iterable<Endpoint> {
@@ -140,11 +165,12 @@ export class Connections {
     if (this.#isConnectedTo(welcome.nodeId)) return this.#dropTwin(endpoint, connection, welcome.nodeId, now);
     this.view.clusterId = welcome.clusterId;
     this.view.limits = welcome.limits;
+    if (this.#settlesAt === Infinity) this.#settlesAt = now + this.#seedsMs;
+    if (this.links().next().done === true) this.#events.connected();
     const { nodeId, limits, topology } = welcome;
     const link = new Link(connection, { nodeId, limits, view: topology }, now);
     endpoint.welcomed(link);
     this.#learn(topology, now);
-    this.#events.linkUp(link);
   }
 
   /** Closes a duplicate connection: its node is already connected under another address. */
@@ -232,6 +258,9 @@ export class Connections {
           break;
       }
     }
+    if (this.#settlesAt === null || this.#settlesAt === Infinity) return;
+    const isOver = now >= this.#settlesAt && !isListening;
+    if (isOver || ![...this.#endpoints.values()].some(({ isAwaited }) => isAwaited)) this.#settlesAt = null;
   }
 
   #tend(link: Link, now: Millis, isListening: boolean): void {
@@ -301,7 +330,7 @@ export class Connections {
   }
 
   wakeAt(now: Millis): Millis {
-    let wakeAt = Infinity;
+    let wakeAt = this.#settlesAt ?? Infinity;
     for (const endpoint of this.#endpoints.values()) {
       const { phase } = endpoint;
       if (phase.kind === 'dialing') wakeAt = Math.min(wakeAt, phase.deadline);

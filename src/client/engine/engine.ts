@@ -18,6 +18,7 @@ import type { Asker, Request, Settlement } from './state/request.ts';
 import { Requests, type RequestsOptions } from './requests.ts';
 import type { Random } from './rules/retry-policy.ts';
 import { routesOver } from './state/routing.ts';
+import { SeenHistory } from './state/seen-history.ts';
 import type { SessionStatus } from './sessions/session-keeper.ts';
 import { lacksSession } from './sessions/session-writes.ts';
 import { LISTEN_MS, type Millis, OWN_PAUSE_MS } from './rules/timing.ts';
@@ -34,6 +35,8 @@ export interface Output {
   readonly hangUps: readonly ConnectionId[];
   readonly settled: readonly Settlement[];
   readonly news: readonly WatchNews[];
+  /** Set once, when a client that has begun to work meets a second cluster. It keeps to its own. */
+  readonly warning: QuorateError | null;
   /** When to call `drain` again if no event arrives earlier; Infinity if no timer is needed. */
   readonly wakeAt: Millis;
 }
@@ -47,6 +50,11 @@ export interface EngineStatus {
   readonly endpoints: readonly EndpointStatus[];
   /** The session of this client; null with `sessions: false`. */
   readonly session: SessionStatus | null;
+  /**
+   * WRONG_CLUSTER while an address leads to a second cluster, unless the option `clusterId` is set. HISTORY_FORKED if
+   * the cluster has lost writes that this client has seen. Otherwise null.
+   */
+  readonly conflict: QuorateError | null;
 }
 
 export class Engine {
@@ -55,6 +63,10 @@ export class Engine {
   readonly watches: Watches;
   readonly #outbox = new Outbox();
   #phase: 'lazy' | 'running' | 'closed' = 'lazy';
+  /** Why the client has closed itself; null if it has not. All its calls fail with this error. */
+  failure: QuorateError | null = null;
+  readonly #seen = new SeenHistory();
+  #hasWarned = false;
   #leader: string | null = null;
   #wakeAt: Millis = Infinity;
   /**
@@ -65,14 +77,14 @@ export class Engine {
   #listensUntil: Millis = 0;
 
   constructor(options: EngineOptions, random: Random) {
-    this.#requests = new Requests(this.#outbox, random, options);
-    this.watches = new Watches(this.#outbox, random, options);
+    this.#requests = new Requests(this.#outbox, random, this.#seen, options);
+    this.watches = new Watches(this.#outbox, random, this.#seen, options);
     this.#connections = new Connections({
       options,
       random,
       outbox: this.#outbox,
       events: {
-        linkUp: () => this.#requests.greeted(),
+        connected: () => this.#seen.reconnected(),
         linkLost: (link, failure, now) => {
           this.#requests.linkLost(link, failure, now);
           this.watches.linkLost(link, failure, now);
@@ -100,17 +112,23 @@ export class Engine {
   }
 
   submit(work: Work, timeoutMs: Millis, now: Millis, asker: Asker = null): number {
-    if (this.#phase === 'lazy') this.#phase = 'running';
+    this.#start(timeoutMs);
     const id = this.#requests.submit(work, timeoutMs, now, asker);
-    if (this.#phase === 'closed') this.#requests.closeAll();
+    if (this.#phase === 'closed') this.#requests.closeAll(this.failure);
     return id;
   }
 
   watch(terms: WatchTerms, timeoutMs: Millis, now: Millis): WatchId {
-    if (this.#phase === 'lazy') this.#phase = 'running';
+    this.#start(timeoutMs);
     const id = this.watches.open(terms, timeoutMs, now);
-    if (this.#phase === 'closed') this.watches.closeAll();
+    if (this.#phase === 'closed') this.watches.closeAll(this.failure);
     return id;
+  }
+
+  #start(timeoutMs: Millis): void {
+    if (this.#phase !== 'lazy') return;
+    this.#phase = 'running';
+    this.#connections.hurry(timeoutMs);
   }
 
   /** Delays all writes that are submitted from now on. Pass the returned handle to `letWritesGo` to release them. */
@@ -158,13 +176,15 @@ export class Engine {
     this.#requests.sessions?.resolved(session, sequence);
   }
 
-  close(): void {
+  /** Fails all calls and watches, now and in future: with `failure` if it is given, or else with CLOSED. */
+  close(failure: QuorateError | null = null): void {
     this.#phase = 'closed';
-    this.#requests.closeAll();
-    this.watches.closeAll();
+    this.failure = failure;
+    this.#requests.closeAll(failure);
+    this.watches.closeAll(failure);
     const links = [...this.#connections.links()];
     const link = links.find(({ nodeId }) => nodeId === this.#leader) ?? links[0];
-    if (link !== undefined) this.#requests.sayFarewell(link);
+    if (link !== undefined && failure === null) this.#requests.sayFarewell(link);
     this.#connections.closeAll();
   }
 
@@ -173,8 +193,8 @@ export class Engine {
     this.#expire(now);
     // A closed client requests no wake-up, because the timer would keep the process running.
     this.#wakeAt = Infinity;
+    const warning = this.#phase === 'running' ? this.#advance(now) : null;
     if (this.#phase === 'running') {
-      this.#connections.advance(now, now < this.#listensUntil);
       this.#dispatch(now);
       this.#connections.pingTheSilent(now);
       const requestsWakeAt = this.#requests.wakeAt(now);
@@ -188,15 +208,29 @@ export class Engine {
       hangUps,
       settled: this.#requests.take(),
       news: this.watches.take(),
+      warning,
       wakeAt: this.#wakeAt,
     };
+  }
+
+  /** Advances the connections. If they lead to two clusters, closes a new client, or returns the warning for an older one. */
+  #advance(now: Millis): QuorateError | null {
+    const wasSettled = this.#connections.isSettled;
+    this.#connections.advance(now, now < this.#listensUntil);
+    const conflict = this.#connections.isSettled && !this.#hasWarned ? this.#connections.conflict() : null;
+    if (conflict === null) return null;
+    this.#hasWarned = true;
+    if (wasSettled) return conflict;
+    this.close(conflict);
+    return null;
   }
 
   status(): EngineStatus {
     const { clusterId, term, members } = this.#connections.view;
     const endpoints = [...this.#connections.endpoints].map(endpointStatus);
     const session = this.#requests.sessions?.status ?? null;
-    return { clusterId, term, leader: this.#connections.leader(), members, endpoints, session };
+    const conflict = this.failure ?? this.#connections.conflict();
+    return { clusterId, term, leader: this.#connections.leader(), members, endpoints, session, conflict };
   }
 
   #receive(connection: ConnectionId, message: ServerMessage, now: Millis): void {
@@ -212,7 +246,10 @@ export class Engine {
     switch (message.type) {
       case 'written':
       case 'answer':
-        if (this.#requests.answered(link, message, now)) return;
+        if (this.#requests.answered(link, message, now)) {
+          if (this.#seen.fork !== null) this.close(this.#seen.fork);
+          return;
+        }
         return this.#connections.drop(
           connection,
           failures.brokenProtocol(link, 'sent an answer without a request'),
@@ -243,6 +280,8 @@ export class Engine {
       this.#requests.failWaiting(refusal);
       this.watches.failWaiting(refusal);
     }
+    if (!this.#connections.isSettled) return;
+    if (this.limits !== null) this.#requests.greeted();
     const leader = this.#connections.leader();
     if (leader !== null && leader !== this.#leader) this.#requests.leaderFound();
     this.#leader = leader;
@@ -271,8 +310,11 @@ export class Engine {
 
   #expire(now: Millis): void {
     const isListening = now < this.#listensUntil;
-    this.#requests.expire(now, isListening, (request) => this.#whyWaiting(request, now));
-    if (!isListening) this.watches.expire(now, () => this.#whyUnreached(now) ?? failures.untakenWatch());
+    // If the client's own cluster has no leader and another cluster answers, it was probably replaced by that one.
+    const cause = (): QuorateError | null => (this.#leader === null ? this.#connections.conflict() : null);
+    this.#requests.expire(now, isListening, (request) => this.#whyWaiting(request, now), cause);
+    if (!isListening)
+      this.watches.expire(now, () => cause() ?? this.#whyUnreached(now) ?? failures.untakenWatch());
   }
 
   #whyWaiting(request: Request, now: Millis): QuorateError {

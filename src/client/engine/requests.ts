@@ -23,6 +23,7 @@ import {
 } from './state/request.ts';
 import { type Random, RetryBudget, retryDelayMs } from './rules/retry-policy.ts';
 import { mayMove, route, type Routes } from './state/routing.ts';
+import { REVISION_READ, type SeenHistory } from './state/seen-history.ts';
 import { SessionKeeper, type SessionOptions } from './sessions/session-keeper.ts';
 import {
   hasNumbers,
@@ -32,7 +33,14 @@ import {
   takeSlot,
   wordOn,
 } from './sessions/session-writes.ts';
-import { answerWithinMs, FAREWELL_MS, type Millis, MOVE_MIN_MS, patienceMs } from './rules/timing.ts';
+import {
+  answerWithinMs,
+  FAREWELL_MS,
+  type Millis,
+  MOVE_MIN_MS,
+  patienceMs,
+  REVISION_READ_MS,
+} from './rules/timing.ts';
 import { wakeUnanswered } from './unanswered.ts';
 import { WaitingRoom } from './queues/waiting-room.ts';
 import { isNeverRefused, isWrite, type Work } from './rules/work.ts';
@@ -48,6 +56,7 @@ export class Requests {
   readonly #outbox: Outbox;
   readonly #random: Random;
   readonly #retry: boolean;
+  readonly #seen: SeenHistory;
   readonly #ids = new RequestIds(ID_RANGES.requests);
   readonly #open = new OpenRequests();
   readonly #budget = new RetryBudget();
@@ -58,7 +67,8 @@ export class Requests {
   readonly sessions: SessionKeeper | null;
   #settled: Settlement[] = [];
 
-  constructor(outbox: Outbox, random: Random, options: RequestsOptions) {
+  constructor(outbox: Outbox, random: Random, seen: SeenHistory, options: RequestsOptions) {
+    this.#seen = seen;
     this.#outbox = outbox;
     this.#random = random;
     this.#retry = options.retry;
@@ -102,14 +112,14 @@ export class Requests {
     if (request !== undefined) this.#giveUp(request, failures.abortedBy(request, reason));
   }
 
-  /** Completes the pending `connect` calls. Called when the handshake with a node has succeeded. */
+  /** Completes the pending `connect` calls. Called once the client has settled on a cluster. */
   greeted(): void {
     for (const request of this.#greetings) this.#succeed(request, { type: 'greeted' });
   }
 
   /**
    * Handles a node's answer. Returns false if the answer does not match its request; the caller must then close the
-   * connection.
+   * connection. An answer that proves a fork leaves its request open, and the caller must close the client.
    */
   answered(link: Link, message: Answered, now: Millis): boolean {
     const asked = this.#open.inFlight(link, message.id);
@@ -118,6 +128,7 @@ export class Requests {
     const request = asked ?? (message.type === 'answer' ? this.#open.get(message.id) : undefined);
     if (request === undefined) return true;
     if (!answers(request, message)) return false;
+    if (!this.#seen.admits(request, message, link.nodeId)) return true;
     if (asked === undefined) this.#outbox.callOff(request);
     else link.arrived(request, now);
     const word = message.type === 'written' ? wordOn(request, message, this.sessions) : 'final';
@@ -206,15 +217,21 @@ export class Requests {
   /**
    * Fails the requests whose deadline has passed. `isListening` is true shortly after this process was paused. Requests
    * in flight do not time out during that period, because their answers may be waiting unread in a socket. `whyWaiting`
-   * builds the error for a request that times out while it is queued.
+   * builds the error for a request that times out while it is queued. `cause` returns a better explanation, if any.
    */
-  expire(now: Millis, isListening: boolean, whyWaiting: (request: Request) => QuorateError): void {
+  expire(
+    now: Millis,
+    isListening: boolean,
+    whyWaiting: (request: Request) => QuorateError,
+    cause: () => QuorateError | null,
+  ): void {
     for (const request of this.#open.dueBy(now)) {
       const { deadline, place } = request;
       if (deadline > now || (isListening && place.at === 'inFlight')) continue;
       const final = untraced(() =>
         place.at === 'inFlight' ? failures.noAnswer(request, place.link, now) : whyWaiting(request),
       );
+      request.bestError = cause() ?? request.bestError;
       this.#giveUp(request, failures.lastWord(request, final));
     }
   }
@@ -251,13 +268,14 @@ export class Requests {
   dispatch(routes: Routes, now: Millis): void {
     this.sessions?.advance(now, () => this.waiting.someLacksSession);
     if (routes.links.length === 0) return;
+    if (this.#seen.state === 'doubted') this.#askForRevision(now);
     for (const request of this.waiting.order.follow(routes, this.#open))
       this.#overtaking.markUnknown(request);
     for (const queue of this.waiting.queues(() => hasNumbers(this.sessions))) {
       for (const request of queue) {
         if (this.waiting.isHeldBack(request)) continue;
         const link = route(request, routes);
-        if (link === null) break;
+        if (link === null || (this.#seen.state === 'asking' && isWrite(request))) break;
         if (request.isOvertaken) {
           this.#fail(request, failures.overtaken(request));
           continue;
@@ -271,13 +289,23 @@ export class Requests {
     }
   }
 
+  #askForRevision(now: Millis): void {
+    this.#seen.state = 'asking';
+    this.submit(REVISION_READ, REVISION_READ_MS, now, (settlement) => {
+      this.#seen.state = !settlement.ok && settlement.error.retryable && this.#retry ? 'doubted' : 'trusted';
+    });
+  }
+
   #send(request: Request, link: Link, now: Millis): void {
     const { requestBytesMax } = link.limits;
     if (request.bytes > requestBytesMax) {
       return this.#fail(request, failures.requestTooLarge(request.bytes, requestBytesMax));
     }
     takeSlot(request, this.sessions);
-    if (request.attempts === 0) this.#budget.firstAttempt();
+    if (request.attempts === 0) {
+      this.#budget.firstAttempt();
+      request.seenBefore = this.#seen.revision;
+    }
     request.attempts += 1;
     this.#overtaking.sent(request);
     request.skipsBudget = false;
@@ -288,9 +316,9 @@ export class Requests {
     this.#outbox.add(link.connection, messageFor(request, answerWithinMs(leftMs)), request.bytes);
   }
 
-  closeAll(): void {
+  closeAll(failure: QuorateError | null): void {
     for (const request of this.#open.all()) {
-      this.#fail(request, failures.clientClosed(failures.effectSoFar(request)));
+      this.#fail(request, failures.clientClosed(failures.effectSoFar(request), failure));
     }
   }
 

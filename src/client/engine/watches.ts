@@ -12,6 +12,7 @@ import type { Outbox } from './state/outbox.ts';
 import { ID_RANGES, RequestIds } from './rules/request-ids.ts';
 import { type Random, retryDelayMs } from './rules/retry-policy.ts';
 import { hasAlternative, type Routes, routeWatch } from './state/routing.ts';
+import type { SeenHistory } from './state/seen-history.ts';
 import { type Millis, SETTLED_CONNECTION_MS } from './rules/timing.ts';
 
 type WatchMessage = Extract<ServerMessage, { type: 'progress' | 'events' }>;
@@ -30,6 +31,7 @@ export class Watches {
   readonly #outbox: Outbox;
   readonly #random: Random;
   readonly #retry: boolean;
+  readonly #seen: SeenHistory;
   readonly #requestIds = new RequestIds(ID_RANGES.watches);
   readonly #open = new Map<WatchId, OpenWatch>();
   /** Watches that are waiting to be attached to a node. */
@@ -41,7 +43,8 @@ export class Watches {
   /** When to check next for watches whose node has stopped sending events and progress. */
   #nextCheck: Millis = Infinity;
 
-  constructor(outbox: Outbox, random: Random, { retry }: { readonly retry: boolean }) {
+  constructor(outbox: Outbox, random: Random, seen: SeenHistory, { retry }: { readonly retry: boolean }) {
+    this.#seen = seen;
     this.#outbox = outbox;
     this.#random = random;
     this.#retry = retry;
@@ -107,8 +110,11 @@ export class Watches {
     if (watch?.attachment === undefined || watch.attachment === null) return null;
     watch.attachment.heardAt = now;
     this.#untaken.delete(watch);
+    const { next } = watch;
     const told = tell(watch);
     if (!told.ok) return told.reason;
+    // A watch may begin in the future. Only a revision to which it has advanced is known to exist.
+    if (watch.next > next) this.#seen.saw(watch.next - 1);
     if (told.value !== null) this.#news.push(told.value);
     this.#giveCredit(watch);
     return null;
@@ -225,8 +231,8 @@ export class Watches {
     for (const watch of this.#waiting) this.#end(watch, error);
   }
 
-  closeAll(): void {
-    for (const watch of this.#open.values()) this.#end(watch, clientClosed('not-applied'));
+  closeAll(failure: QuorateError | null): void {
+    for (const watch of this.#open.values()) this.#end(watch, clientClosed('not-applied', failure));
   }
 
   #end(watch: OpenWatch, error: QuorateError): void {

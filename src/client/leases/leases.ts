@@ -54,6 +54,9 @@ export class Leases {
   /** Internal: programs use `db.leases` instead. */
   constructor(calls: Calls) {
     this.#calls = calls;
+    calls.driver.onFailure = (failure) => {
+      for (const lease of this.#kept) lease.abandon(failure);
+    };
   }
 
   /** Grants a lease and renews it until it is revoked. `db.lease` calls this. */

@@ -46,6 +46,8 @@ export class Driver {
   readonly #sockets = new Map<ConnectionId, Socket>();
   readonly #streams = new Map<WatchId, (news: WatchNews) => void>();
   readonly #aborts = new AbortWatch();
+  /** Called, perhaps several times, after the client has closed itself because of `failure`. */
+  onFailure: (failure: QuorateError) => void = () => {};
   #flushPlanned = false;
   /** One rejected promise, shared by all calls that are refused for overload in the same event-loop turn. */
   #refusal: Promise<never> | null = null;
@@ -223,11 +225,15 @@ export class Driver {
 
   #flush(): void {
     this.#refusal = null;
-    const { dials, frames, hangUps, settled, news, wakeAt } = this.#engine.drain(this.#platform.now());
+    const { dials, frames, hangUps, settled, news, warning, wakeAt } = this.#engine.drain(
+      this.#platform.now(),
+    );
     for (const frame of frames) this.#send(frame);
     for (const connection of hangUps) this.#sockets.get(connection)?.close();
     for (const dial of dials) this.#dial(dial);
     this.#wakeAt(wakeAt);
+    if (warning !== null) this.#platform.warn?.(warning);
+    if (this.#engine.failure !== null) this.onFailure(this.#engine.failure);
     // Settle the callers' promises only after the I/O above, because callers may react by starting new requests.
     for (const settlement of settled) settle(settlement);
     if (news.length === 0) return;

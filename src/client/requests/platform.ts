@@ -2,7 +2,7 @@
  * The platform functions that the SDK needs: sockets, timers, a clock and random numbers. `index.ts` supplies them for
  * Node.js and `index.browser.ts` for browsers. Tests can supply their own.
  */
-import type { ErrorCode } from '../../wire/errors.ts';
+import type { ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { CLIENT_SUBPROTOCOL, TOKEN_SUBPROTOCOL } from '../../wire/versions.ts';
 import type { TlsOptions } from '../arguments/options.ts';
 
@@ -20,6 +20,8 @@ export interface Platform {
   readonly random: () => number;
   /** Returns the default text that identifies this program as the holder of a lock; may be empty. */
   readonly who: () => string;
+  /** Tells the program of a problem that fails none of its calls. */
+  readonly warn?: (warning: QuorateError) => void;
   /** Reports SDK calls to tracing subscribers. Not available in browsers. */
   readonly trace?: CallTrace;
 }

@@ -115,6 +115,7 @@ test('status returns the last known state of the cluster without a request', asy
   await using node = await ScriptedNode.start();
   await using db = await connect(node.url);
   expect(db.status()).toEqual({
+    conflict: null,
     clusterId: 'cluster-1',
     term: 1,
     leader: 'n1',

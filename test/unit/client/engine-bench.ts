@@ -42,6 +42,7 @@ export class EngineBench {
   readonly connections = new Map<string, number>();
   readonly dials: Dial[] = [];
   readonly hangUps: number[] = [];
+  readonly warnings: QuorateError[] = [];
   now = 0;
   wakeAt = 0;
   #sent = new Map<number, ClientMessage[][]>();
@@ -100,6 +101,7 @@ export class EngineBench {
       if (this.settled.has(settlement.id)) throw new Error(`request ${settlement.id} settled twice`);
       this.settled.set(settlement.id, settlement);
     }
+    if (output.warning !== null) this.warnings.push(output.warning);
     this.news.push(...output.news);
     this.wakeAt = output.wakeAt;
     if (this.wakeAt <= this.now) throw new Error(`asks for a wake-up at ${this.wakeAt}, now is ${this.now}`);
@@ -133,6 +135,23 @@ export class EngineBench {
   say(address: string, ...messages: readonly ServerMessage[]): void {
     this.engine.received(this.connection(address), messages, this.now);
     this.drain();
+  }
+
+  /** Answers the read with which the client checks the revision after an outage. It must be the only request sent. */
+  tellRevision(address: string, revision: number): void {
+    const sent = this.sentTo(address);
+    const [, id] = /^read (\d+)$/.exec(sent.join()) ?? [];
+    if (id === undefined) throw new Error(`expected one read, but ${address} got: ${sent.join()}`);
+    const result = { type: 'get', records: [] } as const;
+    this.say(address, {
+      type: 'answer',
+      id: Number(id),
+      term: 1,
+      revision,
+      level: 'linearizable',
+      ageMs: 0,
+      result,
+    });
   }
 
   cut(address: string, reason = 'cut'): void {
@@ -215,7 +234,11 @@ export function newLeader(term: number, leader: string | null): ServerMessage {
   return { type: 'topology', topology: topology(term, leader) };
 }
 
-export function answered(id: number, level: 'linearizable' | 'local' = 'linearizable'): ServerMessage {
+export function answered(
+  id: number,
+  level: 'linearizable' | 'local' = 'linearizable',
+  revision = 1,
+): ServerMessage {
   const result = { type: 'get', records: [null] } as const;
-  return { type: 'answer', id, term: 1, revision: 1, level, ageMs: 0, result };
+  return { type: 'answer', id, term: 1, revision, level, ageMs: 0, result };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 
 import { OpenRequests } from '../../../src/client/engine/state/open-requests.ts';
-import { DISCOVERED_MS, OUTDATED_MS } from '../../../src/client/engine/rules/timing.ts';
+import { DISCOVERED_MS, SEEDS_MS, OUTDATED_MS } from '../../../src/client/engine/rules/timing.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
@@ -300,6 +300,7 @@ test('a node of another cluster than the first is disconnected, and the next hel
   const bench = new EngineBench({ seeds: ['a:1', 'b:1'], discover: false });
   const greeting = bench.submit({ kind: 'greeting' });
   bench.welcome('a:1');
+  bench.passAlive(SEEDS_MS, ['a:1']);
   bench.welcome('b:1', { clusterId: 'c2' });
   expect(bench.result(greeting)).toBe('ok');
   expect(bench.hangUps).toEqual([bench.connection('b:1')]);

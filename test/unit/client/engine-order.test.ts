@@ -127,6 +127,7 @@ test('after a reconnect, a refused write, one that waited for it and a new one t
   bench.submit(put('a', '3'));
   bench.forgetSent();
   bench.welcome('a:1');
+  bench.tellRevision('a:1', 2);
   expect(putsTo(bench, 'a:1')).toEqual(['a=1', 'a=2', 'a=3']);
 });
 

@@ -36,7 +36,7 @@ function written(id: number, reply: Reply): ServerMessage {
 }
 
 function opened(id: number, session = 9n): ServerMessage {
-  return written(id, { type: 'sessionOpen', revision: 1, session });
+  return written(id, { type: 'sessionOpen', revision: 2, session });
 }
 
 function counted(id: number): ServerMessage {
@@ -148,7 +148,7 @@ describe('a session', () => {
 describe('a client that is refused a session because its caller has too many', () => {
   const quota = { caller: 'token:ci', own: 5_000, free: 5_000, limit: 10_000 } as const;
   const refused = (id: number): ServerMessage =>
-    written(id, { type: 'failure', revision: 1, failure: { code: 'TOO_MANY_SESSIONS', ...quota } });
+    written(id, { type: 'failure', revision: 2, failure: { code: 'TOO_MANY_SESSIONS', ...quota } });
 
   /**
    * The write that caused the request for a session is sent without one. Returns its number and that of the next

@@ -13,6 +13,7 @@ import type { RetryBudget } from '../rules/retry-policy.ts';
 import { lacksSession } from '../sessions/session-writes.ts';
 import { type Millis, WAITING_BYTES_MAX, WAITING_MAX, waitMsMax } from '../rules/timing.ts';
 import { isUrgent, wantsLeader, type Work } from '../rules/work.ts';
+import { REVISION_READ } from '../state/seen-history.ts';
 
 export class WaitingRoom {
   readonly #aheadLane = new Lane();
@@ -187,6 +188,8 @@ export class WaitingRoom {
   #laneOf(request: Request): Lane {
     if (isUrgent(request.work)) return this.#aheadLane;
     if (lacksSession(request)) return this.#unnumberedLane;
+    // Writes wait for this read, so it must not queue behind them.
+    if (request.work === REVISION_READ) return this.#anyLane;
     return wantsLeader(request.work) ? this.#leaderLane : this.#anyLane;
   }
 }

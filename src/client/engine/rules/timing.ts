@@ -31,6 +31,15 @@ export const DIAL_MS = 10_000;
 export const DISCOVERED_MS = 250;
 
 /**
+ * How long a new client waits, after its first handshake, for the other addresses of its URL to name their cluster.
+ * Only a silent node causes this wait, and the wait takes at most a quarter of the first call's timeout.
+ */
+export const SEEDS_MS = 250;
+
+/** Timeout of the read with which a client checks the revision after an outage. The read is repeated if it times out. */
+export const REVISION_READ_MS = 5_000;
+
+/**
  * Base and upper bound of the backoff between attempts to connect. The upper bound is low so that clients reconnect
  * soon after a network outage.
  */

@@ -46,6 +46,11 @@ export class Endpoint {
     return this.phase.kind === 'open' && !this.phase.link.leaving;
   }
 
+  /** Whether the address comes from the URL, and the first attempt to connect to it is still under way. */
+  get isAwaited(): boolean {
+    return this.seed && this.phase.kind === 'dialing' && this.failure === null;
+  }
+
   /**
    * Handles a membership report that lists `nodeId` at this address. If the client is not connected to the address and
    * remembers a different node there, it forgets that node. The next handshake shows which node is really there.

@@ -1,6 +1,6 @@
 /** Creates the engine's errors, and chooses which error the caller gets if a request has failed several times. */
 import { type ErrorCode, type Outcome, QuorateError, untraced } from '../../../wire/errors.ts';
-import { isForGood } from './endpoint.ts';
+import { type Endpoint, isForGood } from './endpoint.ts';
 import type { Link } from './link.ts';
 import type { Request } from './request.ts';
 import { type Millis, OVERLOADED_RETRY_MS } from '../rules/timing.ts';
@@ -51,9 +51,11 @@ export function queueFull(): QuorateError {
   return untraced(() => new QuorateError('OVERLOADED', message, { details }));
 }
 
-export function clientClosed(outcome: Outcome): QuorateError {
+/** Returns the error for a call of a closed client. `failure` is set if the client has closed itself. */
+export function clientClosed(outcome: Outcome, failure: QuorateError | null): QuorateError {
   const effect = outcome === 'unknown' ? '; the write had been sent and may still be applied' : '';
-  return new QuorateError('CLOSED', `the client was closed${effect}`, { outcome });
+  const { code = 'CLOSED', message = 'the client was closed', details = {} } = failure ?? {};
+  return new QuorateError(code, `${message}${effect}`, { outcome, details });
 }
 
 export function abortedBy(request: Request, reason: unknown): QuorateError {
@@ -210,4 +212,15 @@ export function unreachable(tried: readonly Unreached[]): QuorateError {
   }
   const hint = 'check that the nodes run, and their client addresses';
   return new QuorateError('UNAVAILABLE', message, { cause, details: { hint } });
+}
+
+/** Returns the error for a client whose addresses lead to its own cluster and to another one. */
+export function twoClusters(endpoints: readonly Endpoint[], clusterId: string | null): QuorateError {
+  const met = endpoints.map(({ address, phase, failure }) => {
+    return `${address}: ${phase.kind === 'open' ? `cluster ${clusterId}` : (failure?.message ?? 'no answer yet')}`;
+  });
+  const hint =
+    'after a restore from a backup, stop the old nodes and open a new client; quorate doctor lists both clusters';
+  const message = `this client has met two clusters (${met.join('; ')})`;
+  return new QuorateError('WRONG_CLUSTER', message, { details: { hint } });
 }

@@ -15,6 +15,7 @@ import type {
   Bytes,
   ClientMessage,
   RequestId,
+  Revision,
   ServerMessage,
 } from '../../../wire/messages/client-protocol.ts';
 import type { QuorateError } from '../../../wire/errors.ts';
@@ -58,6 +59,8 @@ export interface Request {
   place: Place;
   /** How many times the request was sent. */
   attempts: number;
+  /** The highest revision that the client had seen when it first sent the request (seen-history.ts). */
+  seenBefore: Revision;
   /** The connection on which the last attempt failed. The next attempt uses it only if all others are full. */
   avoid: Link | null;
   /**
@@ -115,6 +118,7 @@ export function newRequest(
     deadline: now + timeoutMs,
     place: QUEUED,
     attempts: 0,
+    seenBefore: 0,
     avoid: null,
     skipsBudget: false,
     outcomeUnknown: false,
