@@ -43,7 +43,7 @@ async function ask(id: string | null, address: string | null): Promise<void> {
   // The first answer reveals the addresses of the other nodes, so poll them at once.
   if (isFirst && report !== null) askAll();
   show();
-  if (report === null || node === null) return;
+  if (report === null || node === null || cluster.isForeign(report)) return;
   await askForPast(node, address);
   show();
 }

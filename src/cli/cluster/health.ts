@@ -2,9 +2,12 @@
 import { membersIn, votersIn } from './status.ts';
 import type { ClusterReport, KnownStatus, NodeReport } from './status.ts';
 import { freeOf, isShort } from './status-table.ts';
+import { ONE_CLUSTER, twoClusters } from './two-clusters.ts';
 
 /** Returns why the cluster is not healthy, or null if it is. */
 export function unhealthy(report: ClusterReport): string | null {
+  const conflict = twoClusters(report.nodes);
+  if (conflict !== null) return `${conflict}\nhint: ${ONE_CLUSTER}`;
   const { leader } = report;
   const nodes = votersIn(report);
   const down = downIn(nodes);
@@ -15,8 +18,6 @@ export function unhealthy(report: ClusterReport): string | null {
   const waiting = nodes.find(({ status }) => status?.phase !== 'serving');
   if (waiting !== undefined)
     return `${waiting.id} is ${waiting.status?.phase}: ${waiting.status?.waitingFor}`;
-  const ids = new Set(report.nodes.flatMap(({ status }) => status?.clusterId ?? []));
-  if (ids.size > 1) return 'the endpoints belong to different clusters';
   const undecided = nodes.find(({ status }) => typeof status?.integrity.undecided === 'string');
   if (undecided !== undefined) return `CORRUPT: ${undecided.status?.integrity.undecided}`;
   const statuses = statusesOf(nodes);

@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { QuorateError, formatEndpoint, parseEndpoints, tlsFailure } from '../../server/cli-exports.ts';
 import { askAt, refusalOf } from './http-request.ts';
 import type { Reach } from './http-request.ts';
+import { ONE_CLUSTER, twoClusters } from './two-clusters.ts';
 
 export const memberSchema = v.looseObject({
   id: v.string(),
@@ -123,21 +124,51 @@ function reasonOf(error: unknown): string {
 /**
  * Requests the status from the given endpoints, and then from all members that those nodes list. `homes` maps client
  * addresses to node ids, so that the report can name a node that does not answer.
+ *
+ * The report describes one cluster. Throws WRONG_CLUSTER if the given endpoints belong to several. A node of another
+ * cluster at the address of a member counts as not answering.
  */
 export async function askCluster(
   reach: Reach,
   timeoutMs: number,
   homes: ReadonlyMap<string, string> = new Map(),
 ): Promise<ClusterReport> {
+  const answers = await askAll(reach, timeoutMs);
+  const endpoints = endpointsIn(reach);
+  const given = answers.filter(({ client }) => endpoints.includes(client));
+  const [own, ...others] = new Set(given.flatMap(({ status }) => status?.clusterId ?? []));
+  const conflict = twoClusters(distinct(answers));
+  if (conflict === null) return reportOf(answers, homes);
+  if (own === undefined || others.length > 0) {
+    throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: ONE_CLUSTER } });
+  }
+  const ofOwn = answers.map((answer): Answer => {
+    const clusterId = answer.status?.clusterId ?? own;
+    if (clusterId === own) return answer;
+    return { client: answer.client, status: null, error: `a node of another cluster answers: ${clusterId}` };
+  });
+  return reportOf(ofOwn, homes);
+}
+
+/** Like `askCluster`, but reports every node that answers, even if they belong to several clusters. */
+export async function askEveryNode(reach: Reach, timeoutMs: number): Promise<ClusterReport> {
+  return reportOf(await askAll(reach, timeoutMs), new Map());
+}
+
+function endpointsIn({ endpoints }: Reach): readonly string[] {
+  return parseEndpoints(endpoints).map(formatEndpoint);
+}
+
+async function askAll(reach: Reach, timeoutMs: number): Promise<readonly Answer[]> {
   const asked = new Map<string, Answer>();
-  let next: readonly string[] = parseEndpoints(reach.endpoints).map(formatEndpoint);
+  let next = endpointsIn(reach);
   while (next.length > 0) {
     const answers = await Promise.all([...new Set(next)].map((client) => askNode(reach, client, timeoutMs)));
     for (const answer of answers) asked.set(answer.client, answer);
     const named = answers.flatMap(({ status }) => status?.members ?? []).map(({ client }) => client);
     next = named.filter((client) => client !== '' && !asked.has(client));
   }
-  return reportOf([...asked.values()], homes);
+  return [...asked.values()];
 }
 
 /**

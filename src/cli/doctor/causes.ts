@@ -12,6 +12,10 @@ interface CauseInfo {
 }
 
 export const CAUSES = {
+  'two-clusters': {
+    level: 'critical',
+    meaning: 'The nodes have different cluster ids, as after a restore beside an old node that still runs.',
+  },
   'no-quorum': {
     level: 'critical',
     meaning: 'Fewer than a majority of the nodes are available, so there are no writes.',

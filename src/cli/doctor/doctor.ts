@@ -1,6 +1,7 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with a command that helps. */
 import { votersIn } from '../cluster/status.ts';
 import type { ClusterReport } from '../cluster/status.ts';
+import { ONE_CLUSTER, twoClusters } from '../cluster/two-clusters.ts';
 import { paint } from '../terminal/failure.ts';
 import type { Output } from '../terminal/output.ts';
 import { CAUSES, type Finding, isAlarm, worstFirst } from './causes.ts';
@@ -36,6 +37,13 @@ const CHECKS: readonly ((patient: ClusterFacts) => readonly Finding[])[] = [
 ];
 
 export function examine(report: ClusterReport): readonly Finding[] {
+  const conflict = twoClusters(report.nodes);
+  if (conflict !== null) {
+    // The other checks assume one cluster, and would blame the network for the missing connections.
+    const nodes = [...new Set(report.nodes.flatMap(({ status }) => status?.id ?? []))];
+    const command = `systemctl stop quorate   # ${ONE_CLUSTER}`;
+    return [{ cause: 'two-clusters', nodes, what: conflict, command }];
+  }
   const patient = patientOf(report);
   return worstFirst(CHECKS.flatMap((check) => check(patient)));
 }
@@ -65,6 +73,7 @@ export async function diagnose(
     const report = await look();
     const findings = examine(report);
     const lasting = findings.filter((finding) => !isAlarm(finding) || before.has(nameOf(finding)));
+    if (twoClusters(report.nodes) !== null) return { report, findings };
     const isSure = lasting.length === findings.length && isSettled(report);
     if (isSure || !findings.some(isAlarm) || looks === LOOKS_MAX) return { report, findings: lasting };
     before = new Set(findings.map(nameOf));
@@ -104,6 +113,7 @@ export async function showDiagnosis(out: Output, { report, findings }: Diagnosis
 }
 
 function summary(report: ClusterReport, findings: readonly Finding[]): string {
+  if (twoClusters(report.nodes) !== null) return 'Nodes of more than one cluster answer: 1 problem.';
   const { leader } = report;
   const nodes = votersIn(report);
   const answered = nodes.filter(({ status }) => status !== null).length;

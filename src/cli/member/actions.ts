@@ -154,12 +154,12 @@ function toleranceOf(voters: number): string {
 }
 
 /**
- * Returns a cluster URL that lists the user's endpoints and all nodes in the status report. The user's endpoints alone
+ * Returns a cluster URL that lists the user's endpoints and all nodes that have answered. The user's endpoints alone
  * are not enough, because they may name only the node that is being removed.
  */
 function endpointsOf({ endpoints }: Reach, { nodes }: ClusterReport): string {
   const given = parseEndpoints(endpoints).map(formatEndpoint);
-  const found = nodes.flatMap(({ client }) => (client === '' ? [] : [client]));
+  const found = nodes.flatMap(({ client, status }) => (status === null ? [] : [client]));
   return `${isSecure(endpoints) ? 'quorates' : 'quorate'}://${[...new Set([...given, ...found])].join()}`;
 }
 

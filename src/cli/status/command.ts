@@ -13,7 +13,7 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
     .summary('show the state of all nodes')
     .description(
       'Show the state of every member, even if the cluster has no quorum. Exit code 0 if at least one node ' +
-        'answers, 5 if none does. One endpoint that answers is enough to find the others.',
+        'answers, 5 if none does, 7 if the nodes belong to different clusters. One endpoint that answers is enough to find the others.',
     )
     .addOption(
       flag(
@@ -27,15 +27,18 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
     )
     .action(async (_flags: object, command: Command) => {
       const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const [{ askCluster }, { unhealthy }, { showStatus }] = await Promise.all([
+      const [{ askEveryNode }, { unhealthy }, { showStatus }, { twoClusters }] = await Promise.all([
         import('../cluster/status.ts'),
         import('../cluster/health.ts'),
         import('../cluster/status-table.ts'),
+        import('../cluster/two-clusters.ts'),
       ]);
-      const report = await askCluster(reach, Math.min(timeoutMs, NODE_TIMEOUT_MS));
+      const report = await askEveryNode(reach, Math.min(timeoutMs, NODE_TIMEOUT_MS));
       await showStatus(out, report);
       const complaint = unhealthy(report);
       if (complaint !== null) io.stderr.write(`unhealthy: ${complaint}\n`);
-      if (complaint !== null && command.opts<{ check?: boolean }>().check === true) ends(EXIT.unhealthy);
+      const isStrict =
+        command.opts<{ check?: boolean }>().check === true || twoClusters(report.nodes) !== null;
+      if (complaint !== null && isStrict) ends(EXIT.unhealthy);
     });
 }

@@ -28,9 +28,12 @@ export interface Member extends Pick<MemberReport, 'role'> {
    * are not counted. To hide short spikes, this is the smaller of the values from the member's last two reports.
    */
   readonly behind: number;
+  /** Set while a node of another cluster answers at the member's address: the id of that cluster. */
+  readonly otherClusterId?: string | undefined;
 }
 
 interface Contact {
+  otherClusterId?: string | undefined;
   address: string;
   report: NodeReport | null;
   silence: Silence | null;
@@ -54,6 +57,8 @@ export class Cluster {
   readonly #commits: { readonly at: number; readonly index: number }[] = [];
   /** The id of the home node, which served the page; null until that node has answered a status request. */
   #home: string | null = null;
+  /** The cluster id of the home node; empty while it has none. */
+  #clusterId = '';
   #silence: Silence | null = null;
 
   get home(): string | null {
@@ -77,16 +82,24 @@ export class Cluster {
   /** Records a status from the node that served the page, and thereby learns that node's id. */
   heardHome(report: NodeReport, now: number): void {
     this.#home = report.id;
+    this.#clusterId = report.clusterId;
     this.#silence = null;
     this.heard(report.id, report, now);
   }
 
+  /** Whether the status comes from another cluster than that of the home node. */
+  isForeign({ clusterId }: NodeReport): boolean {
+    return clusterId !== '' && this.#clusterId !== '' && clusterId !== this.#clusterId;
+  }
+
   heard(id: string, report: NodeReport, now: number): void {
+    if (this.isForeign(report)) return this.missed(id, 'silent', now, report.clusterId);
     for (const member of report.members) this.#learn(member.id, member.client, now);
     const contact = this.#contacts.get(id);
     if (contact === undefined) return;
     if (contact.silence !== null || contact.report === null) contact.since = now;
     contact.silence = null;
+    contact.otherClusterId = undefined;
     contact.misses = 0;
     contact.report = report;
     const lacks = Math.max(0, this.#committedBefore(now - ON_THE_WAY_MS) - report.appliedIndex);
@@ -100,7 +113,7 @@ export class Cluster {
    * Records a failed status request. `id` is null if the request went to the node that served the page and that node's
    * id is not known yet.
    */
-  missed(id: string | null, silence: Silence, now: number): void {
+  missed(id: string | null, silence: Silence, now: number, otherClusterId?: string): void {
     if (id === null) {
       this.#silence = silence;
       return;
@@ -109,6 +122,7 @@ export class Cluster {
     if (contact === undefined) return;
     if (contact.silence === null) contact.since = now;
     contact.silence = silence;
+    contact.otherClusterId = otherClusterId;
     contact.misses += 1;
   }
 
@@ -157,11 +171,15 @@ export class Cluster {
     else if (client !== '') contact.address = client;
   }
 
-  #member(id: string, role: string, { address, report, silence, misses, since, behind }: Contact): Member {
+  #member(
+    id: string,
+    role: string,
+    { address, report, silence, misses, since, behind, otherClusterId }: Contact,
+  ): Member {
     const linkedBy = [...this.#contacts].flatMap(([other, contact]) =>
       other !== id && contact.silence === null && isLinked(contact.report, id) ? [other] : [],
     );
-    return { id, role, address, report, since, behind, linkedBy, condition: conditionOf() };
+    return { id, role, address, report, since, behind, linkedBy, otherClusterId, condition: conditionOf() };
 
     function conditionOf(): Member['condition'] {
       // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.

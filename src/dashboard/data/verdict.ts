@@ -126,6 +126,10 @@ function changeOf({ id, role, condition }: Member): readonly Trouble[] {
 function troublesOf(member: Member, members: readonly Member[], leader: string | null): readonly Trouble[] {
   const { id, condition, report, address, linkedBy } = member;
   const say = (tone: Trouble['tone'], text: string): Trouble => ({ tone, node: id, text });
+  if (member.otherClusterId !== undefined)
+    return [
+      say('bad', `at ${address} belongs to another cluster, ${member.otherClusterId}. Run quorate doctor.`),
+    ];
   if (condition === 'down') {
     const where = address === '' ? '' : ` at ${address}`;
     const text = `is down: neither this page nor another node can connect to it${where}. Start it again; it catches up by itself.`;

@@ -219,3 +219,16 @@ test('the address of a node is remembered when no other node is connected with i
   const cluster = clusterOf(reportOf('n1', {}, ['n2']), null, reportOf('n3', {}, ['n2']));
   expect(Object.fromEntries(cluster.addresses)).toEqual({ n2: 'n2.example:7400', n3: 'n3.example:7400' });
 });
+
+test('a node of another cluster at the address of a member is named, and its status is not used', () => {
+  const own = { clusterId: 'new' };
+  const cluster = new Cluster();
+  cluster.heardHome(reportOf('n1', own, ['n3']), 0);
+  cluster.heard('n2', reportOf('n2', own, ['n3']), 0);
+  cluster.heard('n3', reportOf('n3', { clusterId: 'old', term: 99, leader: null }), 0);
+  const verdict = judge(cluster.members);
+  expect(verdict).toMatchObject({
+    leader: 'n1',
+    troubles: [{ node: 'n3', text: expect.stringContaining('belongs to another cluster, old') }],
+  });
+});

@@ -1,0 +1,30 @@
+/** Describes nodes that belong to different clusters, as after a restore beside an old node that still runs. */
+
+interface Answering {
+  readonly client: string;
+  readonly status: {
+    readonly id: string;
+    readonly clusterId: string | null;
+    readonly leader: string | null;
+    readonly revision: number;
+  } | null;
+}
+
+export const ONE_CLUSTER =
+  'stop the nodes of the cluster that is not wanted, or leave them out of --endpoints. ' +
+  'After a restore, the restored cluster has the higher revision';
+
+/** Returns a sentence that names each cluster with its nodes; null if the nodes belong to at most one cluster. */
+export function twoClusters(nodes: readonly Answering[]): string | null {
+  const up = nodes.flatMap(({ client, status }) => (status === null ? [] : [{ ...status, client }]));
+  const ids = [...new Set(up.flatMap(({ clusterId }) => clusterId ?? []))];
+  if (ids.length < 2) return null;
+  const clusters = ids.map((clusterId) => {
+    const own = up.filter((node) => node.clusterId === clusterId);
+    const leader = own.find((node) => node.leader !== null)?.leader ?? null;
+    const revision = Math.max(...own.map((node) => node.revision));
+    const places = own.map(({ id, client }) => `${id} at ${client}`).join(', ');
+    return `${clusterId} (${leader === null ? 'no leader' : `${leader} leads`}, revision ${revision}) has ${places}`;
+  });
+  return `the nodes belong to ${ids.length} different clusters: ${clusters.join('; ')}`;
+}
