@@ -290,6 +290,9 @@ export class Engine {
     if (now >= this.#listensUntil) this.#requests.moveRepeatable(this.#connections.links(), routes, now);
     this.#requests.dispatch(routes, now);
     this.watches.dispatch(this.#connections.links(), routes, now);
+    // A watch has no deadline. It would wait for ever for a cluster that another one has replaced.
+    const conflict = this.#connections.links().next().done === true ? this.#connections.conflict() : null;
+    if (conflict !== null) this.watches.failWaiting(conflict);
   }
 
   /**

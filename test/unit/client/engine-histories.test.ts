@@ -48,6 +48,16 @@ describe('a client whose addresses lead to two clusters', () => {
     expect(bench.engine.status().conflict?.message).toMatch(/a:1: cluster c1; c:1: .*cluster old/);
   });
 
+  test('ends its watches when it reaches only the other one, although one address is down', () => {
+    const bench = EngineBench.threeNodes();
+    bench.watch({}, Infinity);
+    for (const address of ALL) bench.cut(address);
+    bench.pass(200);
+    expect(bench.news).toEqual([]);
+    bench.welcome('a:1', { clusterId: 'restored' });
+    expect(bench.news).toMatchObject([{ type: 'ended', error: { code: 'WRONG_CLUSTER' } }]);
+  });
+
   test('names both instead of NO_QUORUM, if it has begun with the one without a leader', () => {
     const bench = new EngineBench({ seeds: ['a:1', 'c:1'], discover: false });
     const read = bench.submit(READ, 2_000);
