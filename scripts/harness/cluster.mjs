@@ -50,7 +50,8 @@ export class Cluster {
   /** Starts all nodes and returns this cluster. If a node does not start, removes the cluster and rejects. */
   async startOrDispose() {
     try {
-      await this.startAll();
+      const started = this.startAll();
+      await (this.backend.initWhile?.(started) ?? started);
       return this;
     } catch (error) {
       await this.dispose();

@@ -1,6 +1,7 @@
+import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { readStatus } from './status.mjs';
+import { initWhile, readStatus } from './status.mjs';
 import { SupervisedProcess } from './supervised-process.mjs';
 
 /**
@@ -10,6 +11,7 @@ import { SupervisedProcess } from './supervised-process.mjs';
  * @property {string} peer
  * @property {string} dataDir
  * @property {readonly string[]} args
+ * @property {{ isNew: boolean }} [founding] shared by the nodes of a cluster; `isNew` until one of them has been ready
  * @property {string | undefined} [proxy] HOST:PORT at which clients reach the node, if that is not `client`
  * @property {string | undefined} [main] another program than the `quorate` of this tree
  * @property {Readonly<Record<string, string>>} [env] more variables
@@ -37,6 +39,8 @@ export class LocalNode extends SupervisedProcess {
   #plan;
   #main;
   #isReady = false;
+  /** With `--tls`: the folder `client` beside the node's own, as `quorate certs` makes it. @type {string | undefined} */
+  #clientKeys;
 
   /** @param {NodePlan} plan @param {import('./process-group.mjs').ProcessGroup} group */
   constructor(plan, group) {
@@ -58,20 +62,29 @@ export class LocalNode extends SupervisedProcess {
 
   /** Starts the process without waiting for it. @param {readonly string[]} [args] instead of those it was made with */
   launch(args = this.args) {
-    const { cgroup, env, machine } = this.#plan;
+    const { cgroup, env, machine, founding } = this.#plan;
     const command = [process.execPath, ONE_V8_THREAD, this.#main, 'start', ...args];
     const [program = '', ...rest] =
       cgroup === undefined ? command : ['/bin/sh', '-c', ENTER_AND_RUN, cgroup, ...command];
+    const keys = args.includes('--tls') ? args[args.lastIndexOf('--tls') + 1] : undefined;
+    this.#clientKeys = keys === undefined ? undefined : path.join(keys, '..', 'client');
     machine?.clearCrash();
     this.spawn({ program, args: rest, env: { ...machine?.env, ...env } }, (line) => {
       this.#isReady ||= eventOf(line) === 'ready';
+      if (this.#isReady && founding !== undefined) founding.isNew = false;
     });
     this.#isReady = false;
   }
 
-  /** Resolves when the node is ready. Rejects at once if the process ends. */
+  /**
+   * Resolves when the node is ready. Rejects at once if the process ends. Runs `init` if no node of the cluster has ever
+   * been ready, and never afterwards.
+   */
   async ready() {
-    await this.untilReady(() => this.#isReady);
+    const ready = this.untilReady(() => this.#isReady);
+    await (this.#plan.founding?.isNew === true
+      ? initWhile({ client: this.addresses.client, tls: this.#clientKeys }, ready)
+      : ready);
   }
 
   /** @param {readonly string[]} [args] */

@@ -56,6 +56,7 @@ export class Processes {
   /** @type {Map<string, ProcessHost>} */
   #hosts = new Map();
   #strangers = 0;
+  #founding = { isNew: true };
 
   /** @param {ProcessGroup} group @param {ProcessFaults | null} faults @param {ProcessOptions} options */
   constructor(group, faults, options) {
@@ -156,7 +157,7 @@ export class Processes {
     ];
     const below = { proxy: wiring?.proxy, machine: wiring?.machine, env: { ...wiring?.env, ...env }, cgroup };
     const node = new LocalNode(
-      { ...plan, ...below, args, main, tls: this.clientKeys ?? undefined },
+      { ...plan, ...below, founding: this.#founding, args, main, tls: this.clientKeys ?? undefined },
       this.#group,
     );
     this.#hosts.set(id, new ProcessHost(node, wiring));

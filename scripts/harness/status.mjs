@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import { get } from 'node:https';
+import { request } from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * The fields of `/v1/status` that scripts and tests use.
@@ -10,6 +11,7 @@ import { text } from 'node:stream/consumers';
  * @property {string | null} level the feature level of the cluster
  * @property {'starting' | 'recovering' | 'serving' | 'stopping'} phase
  * @property {string} waitingFor
+ * @property {boolean} awaitsInit
  * @property {'follower' | 'preCandidate' | 'candidate' | 'leader'} role
  * @property {number} term
  * @property {string | null} leader
@@ -35,37 +37,72 @@ import { text } from 'node:stream/consumers';
 
 /** A node that is busy on purpose must not delay a request to all nodes for long. */
 export const STATUS_UNDER_FAULTS_TIMEOUT_MS = 1_000;
+const INIT_AGAIN_MS = 25;
 
 /**
  * Reads `/v1/status`.
  * @param {{ client: string, tls?: string | undefined }} node HOST:PORT, and the folder with a client's certificates
  * @param {number} timeoutMs @returns {Promise<Status>}
  */
-export async function readStatus({ client, tls }, timeoutMs) {
-  const signal = AbortSignal.timeout(timeoutMs);
-  const { code, body } = await (tls === undefined
-    ? plainly(`http://${client}/v1/status`, signal)
-    : securely(`https://${client}/v1/status`, signal, tls));
-  if (code !== 200) throw new Error(`${client}: /v1/status answers ${code}`);
-  const status = JSON.parse(body);
-  if (!isStatus(status)) throw new Error(`${client}: /v1/status is not a status`);
+export async function readStatus(node, timeoutMs) {
+  const status = JSON.parse(await ask(node, 'GET', '/v1/status', AbortSignal.timeout(timeoutMs)));
+  if (!isStatus(status)) throw new Error(`${node.client}: /v1/status is not a status`);
   return status;
 }
 
-/** @param {string} url @param {AbortSignal} signal */
-async function plainly(url, signal) {
-  const response = await fetch(url, { signal });
+/**
+ * Sends `init` to a node that is starting, and repeats it until it succeeds or `started` settles. Returns `started`.
+ * The nodes are known to be new, so they need not wait for the greeting of an older cluster.
+ * @template T @param {{ client: string, tls?: string | undefined }} node @param {Promise<T>} started
+ */
+export async function initWhile(node, started) {
+  const ended = new AbortController();
+  const repeating = (async () => {
+    while (!ended.signal.aborted) {
+      const answer = await ask(node, 'POST', '/v1/init?minUptimeMs=0', ended.signal).catch(() => null);
+      if (answer !== null) return;
+      await sleep(INIT_AGAIN_MS);
+    }
+  })();
+  try {
+    return await started;
+  } finally {
+    ended.abort();
+    await repeating;
+  }
+}
+
+/**
+ * @param {{ client: string, tls?: string | undefined }} node @param {'GET' | 'POST'} method @param {string} target
+ * @param {AbortSignal} signal
+ */
+async function ask({ client, tls }, method, target, signal) {
+  const options = { method, signal, headers: method === 'POST' ? { 'quorate-request': '1' } : {} };
+  const { code, body } = await (tls === undefined
+    ? plainly(`http://${client}${target}`, options)
+    : securely(`https://${client}${target}`, options, tls));
+  if (code !== 200) throw new Error(`${client}: ${target} answers ${code}`);
+  return body;
+}
+
+/** @typedef {{ method: string, signal: AbortSignal, headers: Record<string, string> }} RequestOptions */
+
+/** @param {string} url @param {RequestOptions} options */
+async function plainly(url, options) {
+  const response = await fetch(url, options);
   return { code: response.status, body: await response.text() };
 }
 
-/** @param {string} url @param {AbortSignal} signal @param {string} folder */
-async function securely(url, signal, folder) {
+/** @param {string} url @param {RequestOptions} options @param {string} folder */
+async function securely(url, options, folder) {
   const [ca, cert, key] = await Promise.all(
     ['ca.crt', 'tls.crt', 'tls.key'].map((name) => readFile(path.join(folder, name), 'utf8')),
   );
   /** @type {import('node:http').IncomingMessage} */
   const response = await new Promise((resolve, reject) => {
-    get(url, { signal, ca, cert, key, agent: false }, resolve).on('error', reject);
+    request(url, { ...options, ca, cert, key, agent: false }, resolve)
+      .on('error', reject)
+      .end();
   });
   return { code: response.statusCode, body: await text(response) };
 }

@@ -24,7 +24,7 @@ export async function withTwoDirectories(use) {
   try {
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('a cluster has a node');
-    await served(node);
+    await node.start();
     const db = await connect(cluster.endpoints);
     let left = PUTS;
     const lane = async () => {
@@ -35,7 +35,7 @@ export async function withTwoDirectories(use) {
     await node.kill9();
     const killed = `${node.dataDir}.killed`;
     await cp(node.dataDir, killed, { recursive: true });
-    await served(node);
+    await node.start();
     await load;
     await db.close();
     await node.stop();
@@ -46,17 +46,4 @@ export async function withTwoDirectories(use) {
   } finally {
     await cluster.dispose();
   }
-}
-
-/**
- * Waits until the node is ready, for up to a minute because the machine can be busy. @param
- * {import('../harness/local-node.mjs').LocalNode} node
- */
-async function served(node) {
-  node.launch();
-  await waitFor(
-    'a node that serves',
-    async () => ((await node.status()).phase === 'serving' ? true : undefined),
-    PATIENCE_MS,
-  );
 }

@@ -10,6 +10,7 @@ import { addDrill } from './drill/command.ts';
 import { EXIT, exitCodeOf } from './terminal/exit-codes.ts';
 import { describeFailure, hasColor, toQuorateError } from './terminal/failure.ts';
 import { addHolding, addLockStatus } from './holding/command.ts';
+import { addInit } from './init/command.ts';
 import { addInspect } from './inspect/command.ts';
 import type { Io } from './terminal/io.ts';
 import { addSim } from './sim/command.ts';
@@ -64,6 +65,7 @@ export function buildProgram(io: Io, ends: (code: number) => void): Command {
   program.commandsGroup('Run a cluster:');
   addDemo(program, io, ends);
   addStart(program, io, ends);
+  addInit(program, io);
   addStatus(program, io, ends);
   addDoctor(program, io, ends);
   addTop(program, io, ends);

@@ -2,6 +2,7 @@
 export { RunningNode } from './node/node.ts';
 export { startNode } from './node/start-node.ts';
 export type { StartOptions } from './node/start-node.ts';
+export type { InitOptions, InitResult } from './cluster/init-requests.ts';
 export type { Logger } from './contract/logger.ts';
 export { resolveSettings } from './config/resolve.ts';
 export type { HostPort, LogLevel, NodeLimits, NodeSettings, PeerAddress } from './config/settings.ts';

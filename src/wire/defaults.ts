@@ -91,3 +91,9 @@ export const TLS_FILES = {
   key: 'tls.key',
   revoked: 'revoked.txt',
 } as const;
+
+/**
+ * How long every node must have run before `quorate init` founds a cluster. The members of an existing cluster greet a
+ * missing node about once a second, so a node that has lost its data has heard of them by then.
+ */
+export const INIT_MIN_UPTIME_MS = 3_000;

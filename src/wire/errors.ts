@@ -15,6 +15,8 @@ export const ERROR_CODES = {
   FENCED: { retryable: false, outcome: 'not-applied' },
   LOCK_LOST: { retryable: false, outcome: 'unknown' },
   DRILL_REFUSED: { retryable: true, outcome: 'not-applied' },
+  INIT_REFUSED: { retryable: false, outcome: 'not-applied' },
+  NOT_FOUNDED: { retryable: true, outcome: 'not-applied' },
   NOT_FOUND: { retryable: false, outcome: 'not-applied' },
   NO_QUORUM: { retryable: true, outcome: 'not-applied' },
   TRANSFER_REFUSED: { retryable: true, outcome: 'not-applied' },
@@ -80,6 +82,8 @@ export const ERROR_MEANINGS = {
   LOCK_LOST: 'The lock or leadership was lost, so the command that needed it was ended (CLI only).',
   DRILL_REFUSED:
     'The cluster could not tolerate a drill now, or drills are not allowed on this node (CLI and HTTP only).',
+  INIT_REFUSED: 'No cluster was founded, because an empty node knows of a cluster that exists (init only).',
+  NOT_FOUNDED: 'No cluster has been founded yet: a node is missing, or has other settings (init only).',
   NOT_FOUND: 'The key or fence does not exist (CLI and HTTP only).',
   NO_QUORUM: 'This node is not connected to a leader that has a majority.',
   TRANSFER_REFUSED: 'Leadership was not transferred: no suitable node can take over now (CLI and HTTP only).',

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
+import { initWhile } from '../../scripts/harness/status.mjs';
 import { freeAddresses, freePorts } from '../../scripts/support/free-ports.mjs';
 import { startCluster } from '../support/cluster.ts';
 import { Running } from './cli-process.ts';
@@ -48,7 +49,7 @@ test('Ctrl-C ends a put that waits for its value, and nothing is written', async
     const [client = '', peer = ''] = await freeAddresses(2);
     const args = ['--id', 'n1', '--data', folder, '--cluster', 'c', '--peers', `n1=${peer}`];
     await using node = new Running(['start', ...args, '--client', client]);
-    await node.prints(/"event":"ready"/);
+    await initWhile({ client }, node.prints(/"event":"ready"/));
     await using command = new Running(['put', 'k', '--endpoints', `quorate://${client}`]);
     await command.feed(new Uint8Array(MORE_THAN_A_PIPE_HOLDS));
     command.signal('SIGINT');

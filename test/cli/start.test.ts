@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 
+import { initWhile } from '../../scripts/harness/status.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { quorate, Running } from './cli-process.ts';
 
@@ -39,7 +40,7 @@ async function place(): Promise<Place> {
 test('a node prints one line on standard output when it is ready, logs to standard error, and stops with 0', async () => {
   await using there = await place();
   await using node = new Running(there.args);
-  await node.prints(/"event":"ready"/);
+  await initWhile(there, node.prints(/"event":"ready"/));
   expect(
     node.out
       .trimEnd()
@@ -68,7 +69,7 @@ test('all settings can be in a file or in variables, and a node with log level s
     QUORATE_ID: 'n1',
     QUORATE_LOG_LEVEL: 'silent',
   });
-  await node.prints(/"event":"ready"/);
+  await initWhile(there, node.prints(/"event":"ready"/));
   node.signal('SIGINT');
   expect(await node.ended).toMatchObject({ code: 0, err: '' });
 });
@@ -78,7 +79,7 @@ test('a node that waits for others names them, and also stops with 0', async () 
   const [other] = await freeAddresses(1);
   const peers = `n1=${there.peer},n2=${other}`;
   await using node = new Running([...there.args, '--peers', peers]);
-  await node.logs(/waiting for n2: a new cluster starts once all its nodes are connected/);
+  await node.logs(/run quorate init once.*lost its data, do not run it.*Not connected: n2/);
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, out: '' });
 });
@@ -87,7 +88,7 @@ test('a node continues if its ready line cannot be written', async () => {
   await using there = await place();
   await using node = new Running(there.args);
   node.stopReading();
-  await node.logs(/EPIPE.*the ready line cannot be written/);
+  await initWhile(there, node.logs(/EPIPE.*the ready line cannot be written/));
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0, err: expect.stringContaining('"signal":"SIGTERM"') });
 });
@@ -95,7 +96,7 @@ test('a node continues if its ready line cannot be written', async () => {
 test('without a terminal, as with nohup, a hangup does not stop a node', async () => {
   await using there = await place();
   await using node = new Running(there.args);
-  await node.prints(/"event":"ready"/);
+  await initWhile(there, node.prints(/"event":"ready"/));
   node.signal('SIGHUP');
   await node.logs(/SIGHUP ignored/);
   node.signal('SIGTERM');
@@ -123,7 +124,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
   test('a second process on the same data directory', async () => {
     await using there = await place();
     await using node = new Running(there.args);
-    await node.prints(/"event":"ready"/);
+    await initWhile(there, node.prints(/"event":"ready"/));
     const [client = '', peer = ''] = await freeAddresses(2);
     const second = await quorate([...there.args, '--client', client, '--peers', `n1=${peer}`]);
     expect(second.err).toMatch(/^error\[DATA_LOCKED\]: .*\nhint: /m);
@@ -153,7 +154,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
   test('the data directory of another node', async () => {
     await using there = await place();
     await using node = new Running(there.args);
-    await node.prints(/"event":"ready"/);
+    await initWhile(there, node.prints(/"event":"ready"/));
     node.signal('SIGTERM');
     await node.ended;
     const args = there.args.map((word) => (word === 'n1' ? 'n9' : word.replace(/^n1=/, 'n9=')));
@@ -165,7 +166,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
   test('a node with data uses its log: other peers or addresses in its settings do not prevent it from joining', async () => {
     await using there = await place();
     await using founder = new Running(there.args);
-    await founder.prints(/"event":"ready"/);
+    await initWhile(there, founder.prints(/"event":"ready"/));
     founder.signal('SIGTERM');
     await founder.ended;
     const [moved = '', other = ''] = await freeAddresses(2);
@@ -176,7 +177,7 @@ describe('invalid input ends with a code, an error message and a hint, and chang
   test('the data of another cluster', async () => {
     await using there = await place();
     await using founder = new Running(there.args);
-    await founder.prints(/"event":"ready"/);
+    await initWhile(there, founder.prints(/"event":"ready"/));
     founder.signal('SIGTERM');
     await founder.ended;
     const { code, out, err } = await quorate([...there.args, '--cluster', 'staging']);

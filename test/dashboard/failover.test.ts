@@ -131,6 +131,8 @@ test('with TLS, the page asks for a token, sends it to every node, and continues
   const token = newToken();
   const tokens = path.join(backend.folder, 'access-tokens');
   await writeFile(tokens, lineFor('reader', token));
+  // The harness needs this certificate for `init`.
+  await writeKeys(path.join(backend.folder, 'certs', 'client'), authority.keys('client', 'client'));
   await Promise.all(
     nodes.map(async (node) => {
       const tls = await writeKeys(path.join(backend.folder, 'certs', node.id), authority.keys(node.id));

@@ -2,6 +2,7 @@ import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { initWhile } from '../../scripts/harness/status.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { connect, type Db, QuorateError } from '../../src/client/index.ts';
 import { quorate, Running } from '../cli/cli-process.ts';
@@ -52,7 +53,7 @@ test('access rules apply to all callers, also after a change and on open connect
   const start = ['start', '--id', 'n1', '--data', path.join(folder, 'data'), '--cluster', 'one'];
   const secured = ['--tls', path.join(certs, 'n1'), '--access-rules', file];
   await using node = new Running([...start, '--peers', `n1=${peer}`, '--client', client, ...secured]);
-  await node.prints(/"event":"ready"/);
+  await initWhile({ client, tls: path.join(certs, 'ops') }, node.prints(/"event":"ready"/));
 
   const as = (name: string): Promise<Db> => connect(`quorates://${client}`, { tls: path.join(certs, name) });
   const cli = (name: string, ...line: readonly string[]) =>

@@ -12,6 +12,7 @@ import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 
 import { startArgs } from '../../scripts/harness/local-node.mjs';
+import { initWhile } from '../../scripts/harness/status.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { Leftovers } from '../../scripts/support/leftovers.mjs';
 import { buildMachineFaults } from '../../scripts/support/machine-faults.mjs';
@@ -45,7 +46,7 @@ test.for([
     const go = path.join(place.folder, 'go');
     const node = place.start(SLOW_LOG_READER, ['--log-level', logLevel], { ...machine.env, GO: go });
     const said = text(node.stderr);
-    await ready(node);
+    await initWhile(place, ready(node));
     machine.setSync('fails');
     const unheard = place.put().catch(() => null);
     await new Promise((resolve) => setTimeout(resolve, SLOW_MS));
@@ -70,7 +71,7 @@ test('a node whose log cannot be written, as on a full disk, continues to serve'
 }, async () => {
   await using place = await Place.make();
   const node = place.start('exec "$@" 2>/dev/full', [], {});
-  await ready(node);
+  await initWhile(place, ready(node));
   expect(await place.put()).toBe(200);
 });
 
@@ -84,13 +85,13 @@ async function ready(node: ChildProcessWithoutNullStreams): Promise<void> {
 /** A node of a one-node cluster, and its folder. */
 class Place implements AsyncDisposable {
   readonly folder: string;
-  readonly #client: string;
+  readonly client: string;
   readonly #peer: string;
   readonly #leftovers: Leftovers;
 
   private constructor(folder: string, [client = '', peer = '']: readonly string[], leftovers: Leftovers) {
     this.folder = folder;
-    this.#client = client;
+    this.client = client;
     this.#peer = peer;
     this.#leftovers = leftovers;
   }
@@ -103,7 +104,7 @@ class Place implements AsyncDisposable {
   }
 
   start(script: string, args: readonly string[], env: NodeJS.ProcessEnv): ChildProcessWithoutNullStreams {
-    const plan = { id: 'n1', client: this.#client, peer: this.#peer, dataDir: path.join(this.folder, 'n1') };
+    const plan = { id: 'n1', client: this.client, peer: this.#peer, dataDir: path.join(this.folder, 'n1') };
     return this.run(script, ['start', ...startArgs(plan, 'words', `n1=${this.#peer}`), ...args], env);
   }
 
@@ -117,7 +118,7 @@ class Place implements AsyncDisposable {
   }
 
   async put(): Promise<number> {
-    return (await fetch(`http://${this.#client}/v1/kv/a`, { method: 'PUT', body: 'b' })).status;
+    return (await fetch(`http://${this.client}/v1/kv/a`, { method: 'PUT', body: 'b' })).status;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

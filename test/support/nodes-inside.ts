@@ -25,7 +25,9 @@ export class Nodes implements AsyncDisposable {
 
   static async start(): Promise<Nodes> {
     const nodes = new Nodes(await Cluster.plan());
-    await Promise.all(nodes.plan.nodes.map(({ id }) => nodes.start(id)));
+    const [first] = await Promise.all(nodes.plan.nodes.map(({ id }) => nodes.launch(id)));
+    await first?.init();
+    await Promise.all(nodes.all.map(({ ready }) => ready));
     return nodes;
   }
 

@@ -54,12 +54,13 @@ export async function refusalOf(
   for await (const chunk of response) if (Buffer.isBuffer(chunk)) chunks.push(chunk);
   const text = Buffer.concat(chunks).toString('utf8');
   const told = parsed(text);
-  if (told !== null) return new QuorateError(told.code, told.message, { outcome: told.outcome });
+  if (told !== null)
+    return new QuorateError(told.code, told.message, { outcome: told.outcome, details: told.details });
   const message = `the node returned HTTP ${response.statusCode}: ${text.trim()}`;
   return new QuorateError('UNAVAILABLE', message, { details });
 }
 
-function parsed(text: string): Pick<QuorateError, 'code' | 'message' | 'outcome'> | null {
+function parsed(text: string): Pick<QuorateError, 'code' | 'message' | 'outcome' | 'details'> | null {
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value !== 'object' || value === null || !('code' in value) || !('message' in value))
@@ -67,8 +68,16 @@ function parsed(text: string): Pick<QuorateError, 'code' | 'message' | 'outcome'
     const code = Object.keys(ERROR_CODES).find((each): each is ErrorCode => each === value.code);
     // The user is warned that a request may have taken effect only if the node says so.
     const outcome = 'outcome' in value && value.outcome === 'unknown' ? 'unknown' : 'not-applied';
-    return code === undefined ? null : { code, message: String(value.message), outcome };
+    return code === undefined
+      ? null
+      : { code, message: String(value.message), outcome, details: hintIn(value) };
   } catch {
     return null;
   }
+}
+
+function hintIn(error: object): ErrorDetails {
+  const details = 'details' in error ? error.details : null;
+  const hasHint = typeof details === 'object' && details !== null && 'hint' in details;
+  return hasHint ? { hint: String(details.hint) } : {};
 }

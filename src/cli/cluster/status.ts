@@ -19,8 +19,10 @@ const statusSchema = v.looseObject({
   id: v.string(),
   phase: v.string(),
   waitingFor: v.string(),
+  awaitsInit: v.optional(v.boolean()),
   cluster: v.string(),
   clusterId: v.nullable(v.string()),
+  incarnation: v.optional(v.string()),
   role: v.string(),
   term: v.number(),
   leader: v.nullable(v.string()),
@@ -68,7 +70,7 @@ export interface ClusterReport {
 }
 
 /** The result of a status request to one address. */
-interface Answer extends Omit<NodeReport, 'id'> {
+export interface Answer extends Omit<NodeReport, 'id'> {
   /** Set if the request failed for a permanent TLS reason, such as an untrusted certificate. */
   readonly refusal?: QuorateError | null;
 }

@@ -1,4 +1,5 @@
 /** The nodes of a demo cluster. */
+import { foundCluster } from '../cluster/found-cluster.ts';
 import { askCluster } from '../cluster/status.ts';
 import type { ClusterReport } from '../cluster/status.ts';
 import { variableOf } from '../../server/config/names.ts';
@@ -16,6 +17,7 @@ import type { Death } from './node-process.ts';
 import type { NodePlan } from './ports.ts';
 
 const STATUS_TIMEOUT_MS = 1_000;
+const INIT_TIMEOUT_MS = 60_000;
 /** A node that has not stopped within this time is killed. The time suffices to transfer leadership and shut down. */
 const STOP_TIMEOUT_MS = 10_000;
 
@@ -53,6 +55,18 @@ export class DemoCluster {
   /** Resolves when all nodes serve. Rejects with the error of the first one that cannot. */
   async start(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.start(this.#env)));
+  }
+
+  /** Does the same for nodes that have never had a cluster, and founds it. */
+  async startNew(): Promise<void> {
+    const ended = new AbortController();
+    // The data directories are known to be new, so the nodes need not wait for the greeting of an older cluster.
+    const order = { timeoutMs: INIT_TIMEOUT_MS, minUptimeMs: 0, signal: ended.signal };
+    try {
+      await Promise.all([this.start(), foundCluster({ endpoints: this.url }, order)]);
+    } finally {
+      ended.abort();
+    }
   }
 
   async restart(node: NodeProcess): Promise<void> {

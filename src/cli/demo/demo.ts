@@ -1,4 +1,5 @@
 /** `quorate demo`: a cluster that runs until this process ends. */
+import { askEndpoints } from '../cluster/found-cluster.ts';
 import type { OutputFormat } from '../terminal/output.ts';
 import { DEFAULT_CLIENT_PORT, QuorateError } from '../../server/cli-exports.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
@@ -7,19 +8,22 @@ import { hasColor, paint } from '../terminal/failure.ts';
 import type { Io } from '../terminal/io.ts';
 import { Stopping } from '../terminal/stopping.ts';
 import { DemoCluster } from './demo-cluster.ts';
-import { closeFolder, foundedNodes, openFolder, removeNow } from './folder.ts';
+import { closeFolder, openFolder, readMarker, removeNow, writeMarker } from './folder.ts';
 import type { DemoFolder } from './folder.ts';
 import type { Death, NodeProcess } from './node-process.ts';
 import { assertPortsFree, planNodes } from './ports.ts';
 import { Shell } from './shell.ts';
 
 const NODES = 3;
+/** If the nodes are not ready after this time, the demo prints what they wait for. */
+const SLOW_START_MS = 3_000;
 
 export async function demo(flags: DemoFlags, io: Io): Promise<ExitCode> {
-  const nodes = await nodeCount(flags);
+  const marker = flags.data === undefined ? null : await readMarker(flags.data);
+  const nodes = nodeCount(flags, marker?.nodes ?? null);
   const plans = planNodes(nodes, flags.port ?? DEFAULT_CLIENT_PORT);
   await assertPortsFree(plans);
-  const folder = await openFolder(flags.data, nodes);
+  const folder = await openFolder(flags.data, marker ?? { nodes, isFounded: false });
   let say = (line: string): void => void io.stderr.write(`${line}\n`);
   let started = false;
   const cluster = new DemoCluster({
@@ -39,7 +43,7 @@ export async function demo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   });
   try {
     say(`Starting ${nodes} ${nodes === 1 ? 'node' : 'nodes'} …`);
-    if ((await Promise.race([cluster.start(), stopping.asked])) !== undefined) return EXIT.ok;
+    if ((await Promise.race([start(cluster, folder, say), stopping.asked])) !== undefined) return EXIT.ok;
     started = true;
     if (!flags.shell) return await runUntilAsked(cluster, folder, io, stopping);
     io.stderr.write(banner(cluster, folder, hasColor(io.stderr, io.env)));
@@ -52,11 +56,28 @@ export async function demo(flags: DemoFlags, io: Io): Promise<ExitCode> {
   }
 }
 
+/** Starts the nodes, and founds their cluster unless the folder has had one. Resolves when all serve. */
+async function start(cluster: DemoCluster, folder: DemoFolder, say: (line: string) => void): Promise<void> {
+  if (!folder.isFounded) {
+    await cluster.startNew();
+    return await writeMarker(folder.path, { nodes: cluster.nodes.length, isFounded: true });
+  }
+  const explain = async (): Promise<void> => {
+    for (const { status } of await askEndpoints({ endpoints: cluster.url }))
+      if (status !== null && status.waitingFor !== '') say(`${status.id}: ${status.waitingFor}`);
+  };
+  const timer = setTimeout(() => void explain(), SLOW_START_MS);
+  try {
+    await cluster.start();
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
 /**
  * Returns the number of nodes to start. An existing data folder fixes the number; a different `--nodes` is an error.
  */
-async function nodeCount({ data, nodes }: DemoFlags): Promise<number> {
-  const founded = data === undefined ? null : await foundedNodes(data);
+function nodeCount({ data, nodes }: DemoFlags, founded: number | null): number {
   if (founded === null) return nodes ?? NODES;
   if (nodes === undefined || nodes === founded) return founded;
   throw new QuorateError('CONFIG_INVALID', `${data} holds a cluster of ${founded} nodes, not of ${nodes}`, {

@@ -11,14 +11,21 @@ import { QuorateError } from '../../server/cli-exports.ts';
 export interface DemoFolder {
   readonly path: string;
   readonly temporary: boolean;
+  /** False until the demo has founded a cluster in this folder. It never founds a second one. */
+  readonly isFounded: boolean;
 }
 
-/** The file that marks a demo's data folder. It stores the number of nodes that the cluster was created with. */
+/** The file that marks a demo's data folder. It stores the number of nodes, and whether they have had `init`. */
 const MARKER = 'demo.json';
-const markerSchema = v.object({ nodes: v.pipe(v.number(), v.integer(), v.minValue(1)) });
+const markerSchema = v.object({
+  nodes: v.pipe(v.number(), v.integer(), v.minValue(1)),
+  isFounded: v.optional(v.boolean(), true),
+});
 
-/** Returns the number of nodes that the folder was created for, or null if it is new. */
-export async function foundedNodes(folder: string): Promise<number | null> {
+type Marker = v.InferOutput<typeof markerSchema>;
+
+/** Returns what the folder was created for, or null if it is new. */
+export async function readMarker(folder: string): Promise<Marker | null> {
   const names = await readdir(folder).catch((cause: NodeJS.ErrnoException): string[] => {
     if (cause.code === 'ENOENT') return [];
     throw unusable(folder, cause.code === 'ENOTDIR' ? 'it is a file' : cause.message, cause);
@@ -28,20 +35,24 @@ export async function foundedNodes(folder: string): Promise<number | null> {
   const text = await readFile(path.join(folder, MARKER), 'utf8');
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), markerSchema), text);
   if (!parsed.success) throw unusable(folder, `its ${MARKER} is damaged`);
-  return parsed.output.nodes;
+  return parsed.output;
 }
 
-export async function openFolder(kept: string | undefined, nodes: number): Promise<DemoFolder> {
+export async function openFolder(kept: string | undefined, marker: Marker): Promise<DemoFolder> {
   const folder = kept === undefined ? await temporaryFolder() : path.resolve(kept);
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    await writeFile(path.join(folder, MARKER), `${JSON.stringify({ nodes })}\n`);
+    await writeMarker(folder, marker);
   } catch (cause) {
     // Clean up the temporary folder. On a full disk, the folder may have been created even though the write failed.
     if (kept === undefined) await rm(folder, { recursive: true, force: true });
     throw unusable(folder, cause instanceof Error ? cause.message : String(cause), cause);
   }
-  return { path: folder, temporary: kept === undefined };
+  return { path: folder, temporary: kept === undefined, isFounded: marker.isFounded };
+}
+
+export async function writeMarker(folder: string, marker: Marker): Promise<void> {
+  await writeFile(path.join(folder, MARKER), `${JSON.stringify(marker)}\n`);
 }
 
 async function temporaryFolder(): Promise<string> {

@@ -106,7 +106,8 @@ and variables override the file. Exit codes: 0 stopped, 1 failed (ADDRESS_IN_USE
 WRONG_CLUSTER, …), 2 invalid settings, 4 another process runs as this node (INCARNATION_FENCED), 7 disk failure or
 damaged data (IO_FAILED, CORRUPT).
 
-A node whose data is lost, damaged or an older copy rejoins its cluster by itself: start it as usual.
+A node with an empty data directory waits. For a new cluster, start all its nodes and run quorate init once.
+A node whose data is lost, damaged or an older copy rejoins its cluster by itself: start it as usual, without init.
 
 Examples:
   quorate start --id n1 --data /var/lib/quorate --cluster prod --tls /etc/quorate \\

@@ -2,11 +2,17 @@
  * Founds a cluster: the initial voters agree once on a genesis record, which contains the cluster id and the voters.
  * This is a pure function: events come in, actions go out. A node is fresh while it has no genesis record.
  *
- *   fresh     the node with the smallest id is connected to all voters, and all are fresh:
+ * An empty node cannot know whether it is new or has lost its data, so nothing happens until the operator runs `init`.
+ *
+ *   fresh     on `init`, this node polls all other voters (`initPoll`). If none objects, it tells the
+ *             node with the smallest id (`initAgreed`)
+ *             that node is still connected to the same data directories, and all are fresh:
  *             it creates the genesis record                                                  ► storing
  *             another node receives a genesis record that lists its data directory           ► storing
  *   storing   the record is durable                                                          ► founded
  *   founded   sends the record to every connected node that has none, and may vote from now on
+ *
+ * One `init` event is one attempt, and no node remembers it afterwards. The caller repeats it (init-requests.ts).
  *
  * The same directories never get two records with different ids:
  *
@@ -23,7 +29,13 @@
  * cluster. The ids differ, so the clusters never mix, and the nodes report the copies (`contested`).
  */
 import type { ErrorCode } from '../../wire/errors.ts';
-import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
+import type {
+  Genesis,
+  GenesisVoter,
+  InitMessage,
+  InitObjection,
+  PeerHello,
+} from '../../wire/messages/peer-protocol.ts';
 
 export interface BootstrapSelf {
   readonly nodeId: string;
@@ -40,9 +52,19 @@ interface Linked {
   readonly linked: ReadonlyMap<string, Peer>;
 }
 
+interface Fresh extends Linked {
+  readonly phase: 'fresh';
+  /** A node that is, or was, a member of an existing cluster; null if this node has heard of none. */
+  readonly knownMember: string | null;
+  /** The number of this node's latest poll. Answers to earlier polls are ignored. */
+  readonly round: number;
+  /** The nodes that have not answered that poll yet. Empty if no poll is running. */
+  readonly awaited: readonly string[];
+}
+
 export type Bootstrap = Linked &
   (
-    | { readonly phase: 'fresh' }
+    | Fresh
     | { readonly phase: 'storing'; readonly genesis: Genesis }
     | { readonly phase: 'founded'; readonly genesis: Genesis }
   );
@@ -56,6 +78,18 @@ export type BootstrapInput =
   /** A connection is complete: both sides have accepted the other's hello. */
   | { readonly type: 'linkUp'; readonly hello: Peer }
   | { readonly type: 'linkDown'; readonly peer: string }
+  /** `member` is a member of an existing cluster, or was one until it lost its data. It may be this node. */
+  | { readonly type: 'clusterExists'; readonly member: string }
+  /** The operator wants a new cluster. `uptimeMs` is how long this node has accepted connections of peers. */
+  | { readonly type: 'init'; readonly minUptimeMs: number; readonly uptimeMs: number }
+  /** The operator no longer waits, so a running poll must not found a cluster. */
+  | { readonly type: 'initAbandoned' }
+  | {
+      readonly type: 'initMessage';
+      readonly from: string;
+      readonly message: InitMessage;
+      readonly uptimeMs: number;
+    }
   | { readonly type: 'genesis'; readonly from: string; readonly genesis: Genesis }
   /** The genesis record (cluster id and first voters) that the `store` action requested is now on disk. */
   | { readonly type: 'stored' };
@@ -70,6 +104,9 @@ export type BootstrapAction =
   /** Write `genesis` to the identity file in the data directory, then send the event `stored`. */
   | { readonly type: 'store'; readonly genesis: Genesis }
   | { readonly type: 'send'; readonly peer: string; readonly genesis: Genesis }
+  | { readonly type: 'tell'; readonly peer: string; readonly message: InitMessage }
+  /** Reports that an attempt of `init` has failed, because the node `by` objects. It may be this node. */
+  | { readonly type: 'objected'; readonly by: string; readonly objection: InitObjection }
   /** The genesis record (cluster id and first voters) is on disk: the node must open its log and may begin to vote. */
   | { readonly type: 'founded'; readonly genesis: Genesis }
   /** Reports that a genesis record (cluster id and first voters) from a peer was refused. The state is unchanged. */
@@ -80,7 +117,13 @@ export interface BootstrapStep {
   readonly actions: readonly BootstrapAction[];
 }
 
-export const NOT_STARTED: Bootstrap = { phase: 'fresh', linked: new Map() };
+export const NOT_STARTED: Bootstrap = {
+  phase: 'fresh',
+  linked: new Map(),
+  knownMember: null,
+  round: 0,
+  awaited: [],
+};
 
 /**
  * Applies one event, and returns the new state and the actions to execute. `drawn` is the cluster id that is used if
@@ -94,21 +137,31 @@ export function bootstrapStep(
 ): BootstrapStep {
   switch (input.type) {
     case 'start':
-      if (input.stored === null) return foundIfComplete(self, state, drawn);
+      if (input.stored === null) return { state, actions: [] };
       return {
-        state: { ...state, phase: 'founded', genesis: input.stored },
+        state: { phase: 'founded', linked: state.linked, genesis: input.stored },
         actions: [
           { type: 'announce', genesis: input.stored },
           { type: 'founded', genesis: input.stored },
         ],
       };
     case 'linkUp':
-      return linkUp(self, state, input.hello, drawn);
+      return linkUp(state, input.hello);
     case 'linkDown': {
       const linked = new Map(state.linked);
       linked.delete(input.peer);
-      return { state: { ...state, linked }, actions: [] };
+      return { state: withoutPoll({ ...state, linked }), actions: [] };
     }
+    case 'clusterExists':
+      if (state.phase !== 'fresh') return { state, actions: [] };
+      return { state: { ...state, knownMember: input.member }, actions: [] };
+    case 'init':
+      if (state.phase !== 'fresh') return { state, actions: [] };
+      return beginPoll(self, state, input, drawn);
+    case 'initAbandoned':
+      return { state: withoutPoll(state), actions: [] };
+    case 'initMessage':
+      return initMessage(self, state, input, drawn);
     case 'genesis':
       return received(self, state, input.from, input.genesis);
     case 'stored':
@@ -116,34 +169,118 @@ export function bootstrapStep(
   }
 }
 
-function linkUp(self: BootstrapSelf, state: Bootstrap, hello: Peer, drawn: string): BootstrapStep {
-  const linked = { ...state, linked: new Map([...state.linked, [hello.nodeId, hello]]) };
-  switch (linked.phase) {
-    case 'fresh':
-      return foundIfComplete(self, linked, drawn);
-    case 'storing':
-      return { state: linked, actions: [] };
-    case 'founded':
-      return { state: linked, actions: handOut(linked.genesis, [hello]) };
+function linkUp(state: Bootstrap, hello: Peer): BootstrapStep {
+  const linked = new Map([...state.linked, [hello.nodeId, hello]]);
+  const actions = state.phase === 'founded' ? handOut(state.genesis, [hello]) : [];
+  return { state: { ...state, linked }, actions };
+}
+
+function withoutPoll(state: Bootstrap): Bootstrap {
+  return state.phase === 'fresh' ? { ...state, awaited: [] } : state;
+}
+
+/** Returns why this node does not agree to a new cluster now, or null if it agrees. */
+function objectionOf(self: BootstrapSelf, state: Bootstrap, lacksUptimeMs: number): InitObjection | null {
+  if (state.phase !== 'fresh') return { reason: 'cluster', nodes: [self.nodeId] };
+  const member = knownMemberOf(state);
+  if (member !== null) return { reason: 'cluster', nodes: [member] };
+  const unlinked = unlinkedOf(self, state);
+  if (unlinked.length > 0) return { reason: 'unlinked', nodes: unlinked };
+  return lacksUptimeMs > 0 ? { reason: 'young', nodes: [] } : null;
+}
+
+/** Returns a node that is, or was, a member of an existing cluster; null if this node has heard of none. */
+export function knownMemberOf({ knownMember, linked }: Fresh): string | null {
+  return knownMember ?? [...linked.values()].find(({ clusterId }) => clusterId !== null)?.nodeId ?? null;
+}
+
+/** Returns the other configured voters that are not connected. */
+export function unlinkedOf(self: BootstrapSelf, { linked }: Linked): readonly string[] {
+  return self.voters.filter((id) => id !== self.nodeId && !linked.has(id));
+}
+
+function objected(state: Bootstrap, by: string, objection: InitObjection): BootstrapStep {
+  return { state: withoutPoll(state), actions: [{ type: 'objected', by, objection }] };
+}
+
+function beginPoll(
+  self: BootstrapSelf,
+  state: Fresh,
+  { minUptimeMs, uptimeMs }: Extract<BootstrapInput, { type: 'init' }>,
+  drawn: string,
+): BootstrapStep {
+  const objection = objectionOf(self, state, minUptimeMs - uptimeMs);
+  if (objection !== null) return objected(state, self.nodeId, objection);
+  // A running poll is not replaced: with a long round trip, no poll would ever be complete.
+  if (state.awaited.length > 0) return { state, actions: [] };
+  const awaited = self.voters.filter((id) => id !== self.nodeId);
+  if (awaited.length === 0) return agreed(self, state, drawn);
+  const message = { type: 'initPoll', round: state.round + 1, minUptimeMs } as const;
+  return {
+    state: { ...state, round: message.round, awaited },
+    actions: awaited.map((peer) => ({ type: 'tell', peer, message })),
+  };
+}
+
+function initMessage(
+  self: BootstrapSelf,
+  state: Bootstrap,
+  { from, message, uptimeMs }: Extract<BootstrapInput, { type: 'initMessage' }>,
+  drawn: string,
+): BootstrapStep {
+  switch (message.type) {
+    case 'initPoll': {
+      const objection = objectionOf(self, state, message.minUptimeMs - uptimeMs);
+      const answer = { type: 'initAnswer', round: message.round, objection } as const;
+      return { state, actions: [{ type: 'tell', peer: from, message: answer }] };
+    }
+    case 'initAnswer': {
+      const isAwaited =
+        state.phase === 'fresh' && state.round === message.round && state.awaited.includes(from);
+      if (!isAwaited) return { state, actions: [] };
+      if (message.objection !== null) return objected(state, from, message.objection);
+      const next = { ...state, awaited: state.awaited.filter((id) => id !== from) };
+      return next.awaited.length > 0 ? { state: next, actions: [] } : agreed(self, next, drawn);
+    }
+    case 'initAgreed':
+      return found(self, state, message.voters, drawn);
   }
 }
 
-/**
- * Founds the cluster by creating its genesis record. Does nothing unless this node has the smallest id, and all other
- * voters are connected and belong to no cluster yet.
- */
-function foundIfComplete(self: BootstrapSelf, state: Bootstrap, drawn: string): BootstrapStep {
-  const incarnations = new Map([[self.nodeId, self.incarnation]]);
-  for (const peer of state.linked.values()) {
-    if (peer.clusterId === null) incarnations.set(peer.nodeId, peer.incarnation);
-  }
-  const voters = self.voters.flatMap((id) => {
-    const incarnation = incarnations.get(id);
-    return incarnation === undefined ? [] : [{ id, incarnation }];
+/** Ends a poll in which no other node has objected. This node may have heard of a cluster since the poll began. */
+function agreed(self: BootstrapSelf, state: Fresh, drawn: string): BootstrapStep {
+  const objection = objectionOf(self, state, 0);
+  if (objection !== null) return objected(state, self.nodeId, objection);
+  const voters = directoriesOf(self, state);
+  const [founder = self.nodeId] = self.voters;
+  if (founder === self.nodeId) return found(self, state, voters, drawn);
+  return { state, actions: [{ type: 'tell', peer: founder, message: { type: 'initAgreed', voters } }] };
+}
+
+/** Returns the data directories of this node and of the connected voters. */
+function directoriesOf(self: BootstrapSelf, { linked }: Linked): readonly GenesisVoter[] {
+  return self.voters.flatMap((id) => {
+    const node = id === self.nodeId ? self : linked.get(id);
+    return node === undefined ? [] : [{ id, incarnation: node.incarnation }];
   });
-  const founder = self.voters.every((id) => self.nodeId <= id);
-  if (!founder || voters.length < self.voters.length) return { state, actions: [] };
-  return store(state, { clusterId: drawn, clusterName: self.clusterName, voters });
+}
+
+/**
+ * Founds the cluster by creating its genesis record. Does nothing unless this node has the smallest id, has no
+ * objection itself, and is connected to exactly the data directories that were polled.
+ */
+function found(
+  self: BootstrapSelf,
+  state: Bootstrap,
+  polled: readonly GenesisVoter[],
+  drawn: string,
+): BootstrapStep {
+  const voters = directoriesOf(self, state);
+  const arePolled = voters.every(({ incarnation }, place) => incarnation === polled[place]?.incarnation);
+  const mayFound = self.voters[0] === self.nodeId && arePolled && objectionOf(self, state, 0) === null;
+  return mayFound
+    ? store(state, { clusterId: drawn, clusterName: self.clusterName, voters })
+    : { state, actions: [] };
 }
 
 function store(state: Bootstrap, genesis: Genesis): BootstrapStep {

@@ -25,7 +25,7 @@ import { genesisMembership } from '../contract/genesis-members.ts';
 import type { NodeDirectory } from '../contract/host.ts';
 import type { RunningCore } from '../contract/core.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
-import { address as addressKind, isName } from '../config/kinds.ts';
+import { address as addressKind, isName, MEMBERS_MAX } from '../config/kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import {
   admissionOf,
@@ -90,6 +90,8 @@ export class ClusterMembers {
    */
   #told: MembershipAt | null;
   readonly #moved = new MovedMembers();
+  /** The addresses of the members that have greeted this node while it was empty, by name. */
+  readonly #greeters = new Map<string, string>();
 
   constructor(settings: NodeSettings, directory: Directory, effects: MembersEffects) {
     this.#settings = settings;
@@ -176,7 +178,7 @@ export class ClusterMembers {
     return [this.#open, this.#committed].flatMap((each) => each?.membership ?? []);
   }
 
-  /** The addresses of all other known nodes, from the settings and the memberships. Join requests are sent to them. */
+  /** The addresses of all other known nodes, from the settings, the memberships and greetings. Join requests go to them. */
   get others(): readonly PeerAddress[] {
     const { id: self, peers } = this.#settings;
     const { replaces } = this.#directory.identity;
@@ -184,8 +186,22 @@ export class ClusterMembers {
       ...peers.map(({ id }) => id),
       ...(replaces?.roster ?? []).map(({ id }) => nameOf(id)),
       ...(this.known?.peers ?? []).map(({ id }) => id),
+      ...this.#greeters.keys(),
     ]);
     return [...names].filter((name) => name !== self).flatMap((name) => this.#addressesOf(name));
+  }
+
+  /**
+   * Handles the join request of another node while this node is empty. Returns true if the sender belongs to a cluster
+   * with this node's cluster name, or did. If it is a member, this node asks it for a place from now on.
+   */
+  greeted({ clusterName, clusterId, nodeId, address, memberSince }: PlaceWanted): boolean {
+    const isValid = clusterName === this.#settings.clusterName && isName(nodeId) && isAddress(address);
+    if (this.#genesis !== null || clusterId === null || !isValid) return false;
+    // The number of addresses is limited, because any process that reaches the peer port can send a greeting.
+    const hasRoom = this.#greeters.has(nodeId) || this.#greeters.size < MEMBERS_MAX;
+    if (memberSince !== null && hasRoom) this.#greeters.set(nodeId, address);
+    return true;
   }
 
   /** Returns true if the change has begun, or false if nothing has to change. Throws the errors of `membershipFor`. */
@@ -276,7 +292,10 @@ export class ClusterMembers {
       return refuse('WRONG_CLUSTER', `${self} belongs to cluster "${own}"; use that name`);
     const [genesis, committed] = [this.#genesis, this.#committed];
     if (genesis === null || committed === null)
-      return refuse('NO_QUORUM', `${self} is not a member of a cluster either`);
+      return refuse(
+        'NOT_FOUNDED',
+        `${self} is empty, and its list of peers is ${this.#settings.peers.map(({ id }) => id).join(', ')}`,
+      );
     if (clusterId !== null && clusterId !== genesis.clusterId)
       return refuse('WRONG_CLUSTER', `${self} belongs to another cluster with the name "${own}"`);
     if (!isName(name) || !isAddress(address))
@@ -334,7 +353,12 @@ export class ClusterMembers {
     const settings = this.#settings.peers
       .filter(({ id }) => id === name)
       .map(({ address }) => formatEndpoint(address));
-    const found = new Set([...records, ...settings, ...this.#moved.addressesOf(name)]);
+    const found = new Set([
+      ...records,
+      ...settings,
+      ...this.#moved.addressesOf(name),
+      this.#greeters.get(name) ?? '',
+    ]);
     found.delete('');
     return [...found].map((address) => ({ id: name, address: parseEndpoint(address) }));
   }

@@ -2,12 +2,25 @@
  * Founds a cluster by running the pure state machine of bootstrap.ts with real connections and a real data directory.
  * Calls `founded` once, when the genesis record (cluster id and first voters) is durable.
  */
-import type { PeerLinks } from '../../transport/index.ts';
-import type { Genesis, PeerHello } from '../../wire/messages/peer-protocol.ts';
-import { bootstrapStep, NOT_STARTED } from './bootstrap.ts';
+import type { Millis } from '../../raft/contract/types.ts';
+import type { Clock, PeerLinks } from '../../transport/index.ts';
+import type { Genesis, InitObjection, PeerHello, PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import { bootstrapStep, knownMemberOf, NOT_STARTED, unlinkedOf } from './bootstrap.ts';
 import type { Bootstrap, BootstrapAction, BootstrapInput, BootstrapSelf } from './bootstrap.ts';
 
+/** Why an attempt of `init` has not founded a cluster. `isFinal` is false if waiting may help. */
+export interface InitObstacle {
+  readonly isFinal: boolean;
+  readonly message: string;
+}
+
+const BOTH_CASES =
+  'this node is empty. For a new cluster, run quorate init once. ' +
+  'If this node has lost its data, do not run it: the node rejoins when it reaches the other members';
+
 export interface FoundingEffects {
+  /** Returns why the connection to a peer has failed; null if the peer has not answered at all. */
+  whyUnlinked(peer: string): string | null;
   /** Writes the genesis record to the data directory. Rejects if the record could not be made durable. */
   store(genesis: Genesis): Promise<void>;
   founded(genesis: Genesis): void;
@@ -19,6 +32,7 @@ interface FoundingParts {
   readonly self: BootstrapSelf;
   readonly links: Pick<PeerLinks, 'send' | 'flush' | 'setGenesis'>;
   readonly drawn: string;
+  readonly clock: Pick<Clock, 'now'>;
   readonly effects: FoundingEffects;
 }
 
@@ -28,9 +42,15 @@ export class Founding {
   readonly #effects: FoundingEffects;
   /** The random cluster id that is used if this node founds the cluster. */
   readonly #drawn: string;
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #startedAt: Millis;
   #state: Bootstrap = NOT_STARTED;
+  /** The latest objection to the running `init`. */
+  #obstacle: InitObstacle | null = null;
 
-  constructor({ self, links, drawn, effects }: FoundingParts) {
+  constructor({ self, links, drawn, clock, effects }: FoundingParts) {
+    this.#clock = clock;
+    this.#startedAt = clock.now();
     this.#self = self;
     this.#links = links;
     this.#drawn = drawn;
@@ -40,10 +60,20 @@ export class Founding {
   /** A status message that says what this node is waiting for before it can serve. */
   get waitingFor(): string {
     if (this.#state.phase !== 'fresh') return 'opening the log';
-    const { linked } = this.#state;
-    const missing = this.#self.voters.filter((id) => id !== this.#self.nodeId && !linked.has(id));
-    if (missing.length === 0) return 'waiting for the cluster to be founded';
-    return `waiting for ${missing.join(', ')}: a new cluster starts once all its nodes are connected`;
+    const member = knownMemberOf(this.#state);
+    if (member !== null)
+      return `this node is empty and asks to join the existing cluster of ${member}; do not run quorate init`;
+    const missing = unlinkedOf(this.#self, this.#state);
+    return missing.length === 0 ? BOTH_CASES : `${BOTH_CASES}. Not connected: ${missing.join(', ')}`;
+  }
+
+  /** True while this node is empty and has heard of no cluster. */
+  get awaitsInit(): boolean {
+    return this.#state.phase === 'fresh' && knownMemberOf(this.#state) === null;
+  }
+
+  get #uptimeMs(): Millis {
+    return this.#clock.now() - this.#startedAt;
   }
 
   /** True while this node has neither created nor received a genesis record (cluster id and first voters). */
@@ -63,8 +93,28 @@ export class Founding {
     this.#step({ type: 'linkDown', peer });
   }
 
-  genesis(from: string, genesis: Genesis): void {
-    this.#step({ type: 'genesis', from, genesis });
+  /** Handles a peer's message if it concerns the founding. */
+  heard(from: string, message: PeerMessage): void {
+    const { type } = message;
+    if (type === 'genesis') this.#step({ type, from, genesis: message.genesis });
+    if (type === 'initPoll' || type === 'initAnswer' || type === 'initAgreed')
+      this.#step({ type: 'initMessage', from, message, uptimeMs: this.#uptimeMs });
+  }
+
+  /** Records that `member` belongs to an existing cluster, or did. This process then objects to every `init`. */
+  clusterExists(member: string): void {
+    this.#step({ type: 'clusterExists', member });
+  }
+
+  /** Makes one attempt to found a cluster. Returns the latest objection, which may be one to an earlier attempt. */
+  attemptInit(minUptimeMs: Millis): InitObstacle | null {
+    this.#step({ type: 'init', minUptimeMs, uptimeMs: this.#uptimeMs });
+    return this.isFresh ? this.#obstacle : null;
+  }
+
+  abandonInit(): void {
+    this.#obstacle = null;
+    this.#step({ type: 'initAbandoned' });
   }
 
   #step(input: BootstrapInput): void {
@@ -72,6 +122,30 @@ export class Founding {
     this.#state = state;
     for (const action of actions) this.#do(action);
     this.#links.flush();
+  }
+
+  #obstacleOf(by: string, { reason, nodes }: InitObjection): InitObstacle {
+    const named = nodes.join(', ');
+    switch (reason) {
+      case 'cluster': {
+        const fact =
+          named === by
+            ? `${by} belongs to a cluster, or did until it lost its data`
+            : `${by} has heard from ${named}, which belongs to an existing cluster`;
+        return { isFinal: true, message: fact };
+      }
+      case 'unlinked': {
+        const whys = nodes.flatMap((id) =>
+          by === this.#self.nodeId ? (this.#effects.whyUnlinked(id) ?? []) : [],
+        );
+        return { isFinal: false, message: [`${by} is not connected to ${named}`, ...whys].join('; ') };
+      }
+      case 'young':
+        return {
+          isFinal: false,
+          message: `${by} has only just started, and an existing cluster may not have reached it yet`,
+        };
+    }
   }
 
   #do(action: BootstrapAction): void {
@@ -87,6 +161,12 @@ export class Founding {
         break;
       case 'send':
         this.#links.send(action.peer, { type: 'genesis', genesis: action.genesis });
+        break;
+      case 'tell':
+        this.#links.send(action.peer, action.message);
+        break;
+      case 'objected':
+        this.#obstacle = this.#obstacleOf(action.by, action.objection);
         break;
       case 'founded':
         this.#effects.founded(action.genesis);

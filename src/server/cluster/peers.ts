@@ -3,7 +3,7 @@ import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Identity } from '../../storage/index.ts';
-import { dials, type LinkWarning, PeerLinks } from '../../transport/index.ts';
+import { type LinkWarning, PeerLinks } from '../../transport/index.ts';
 import type { FrameSocket, PeerAddress } from '../../transport/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nameOf } from '../../wire/names/member-id.ts';
@@ -53,12 +53,15 @@ interface PeersParts {
 
 export class Peers {
   readonly members: ClusterMembers;
+  readonly founding: Founding;
   /** The connected nodes with their client addresses. */
   readonly linked = new Map<MemberId, string>();
   /** Maps the name of each connected node to its member id, which also identifies the node's data directory. */
   readonly #ids = new Map<string, MemberId>();
   /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
   readonly #goneSince = new Map<MemberId, Millis>();
+  /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
+  readonly #linkFailures: Map<string, string | null>;
   readonly #supportedLevels: SupportedLevels;
   readonly #startedAt: Millis;
   readonly #clock: HostClock;
@@ -66,7 +69,6 @@ export class Peers {
   readonly #recentEvents: RecentEvents;
   readonly #effects: PeersEffects;
   readonly #links: PeerLinks;
-  readonly #founding: Founding;
   readonly #search: PlaceSearch;
 
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
@@ -75,6 +77,7 @@ export class Peers {
     this.#identity = directory.identity;
     this.#recentEvents = recentEvents;
     this.#effects = effects;
+    this.#linkFailures = new Map(settings.peers.map(({ id }) => [id, null]));
     const levels = host.levels ?? LEVELS;
     this.#supportedLevels = new SupportedLevels(host.clock, levels.max);
     this.members = new ClusterMembers(settings, directory, {
@@ -95,11 +98,13 @@ export class Peers {
       },
     );
     const drawn = Buffer.from(host.randomBytes(16)).toString('hex');
-    this.#founding = new Founding({
+    this.founding = new Founding({
       self: options.self,
       links: this.#links,
       drawn,
+      clock: host.clock,
       effects: {
+        whyUnlinked: (peer) => this.#linkFailures.get(peer) ?? this.#search.answerOf(peer),
         store: (genesis) => directory.saveGenesis(genesis),
         founded: (genesis) => effects.founded(genesis),
         failed: (error) => effects.failed(error),
@@ -111,7 +116,9 @@ export class Peers {
         clock: host.clock,
         everyMs: SEARCH_ELECTION_TIMEOUTS * settings.electionTimeoutMaxMs,
         question: () => questionOf(settings, directory.identity, levels),
-        peers: () => this.#silent(directory.identity.genesis !== null),
+        peers: () => this.#withoutLeader(directory.identity.genesis !== null),
+        missing: () =>
+          (this.members.known?.peers ?? []).filter(({ id }) => id !== settings.id && !this.#links.isUp(id)),
         looked: () => {
           this.#tellMoves();
           this.members.raiseLevel(this.#effects.core(), this.#supportedLevels);
@@ -120,6 +127,7 @@ export class Peers {
       {
         admitted: (...place) => this.#admitted(...place),
         replaced: (why) => effects.replaced(why),
+        metMember: (peer) => this.#clusterExists(peer),
         waits: (why) => recentEvents.log.warn({}, why),
         failed: (error) => effects.failed(error),
       },
@@ -135,30 +143,25 @@ export class Peers {
   get waitingFor(): string {
     const { replaces } = this.#identity;
     const { refusal } = this.#search;
-    if (replaces === null) return refusal ?? this.#founding.waitingFor;
+    const { awaitsInit, waitingFor } = this.founding;
+    if (replaces === null && refusal !== null) return awaitsInit ? `${refusal}; ${waitingFor}` : refusal;
+    if (replaces === null) return waitingFor;
     return `${replaces.reason}; asking the other nodes to let it join again${refusal === null ? '' : `: ${refusal}`}`;
   }
 
-  /**
-   * False if this data directory replaces a lost one. Such a node must rejoin its cluster; it must not create a new
-   * cluster.
-   */
-  get #mayFound(): boolean {
-    return this.#identity.replaces === null;
-  }
-
   start(): void {
-    if (this.#mayFound) {
-      this.#links.start();
-      this.#founding.start(this.#identity.genesis);
-    }
+    const { nodeId, genesis, replaces } = this.#identity;
+    this.#links.start();
+    this.founding.start(genesis);
+    // A data directory that replaces a lost one must rejoin its cluster; it must not found a new one.
+    if (replaces !== null) this.founding.clusterExists(nodeId);
+    if (this.founding.awaitsInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
     this.#search.start();
   }
 
   /** Accepts an incoming peer connection. `certified` is the node that the peer's certificate names, if TLS is used. */
   accept(socket: FrameSocket, certified?: string): void {
-    if (this.#mayFound) this.#links.accept(socket, certified);
-    else socket.terminate();
+    this.#links.accept(socket, certified);
   }
 
   /**
@@ -188,7 +191,7 @@ export class Peers {
    * node that received the genesis record while it waited for the confirmation.
    */
   #admitted(genesis: Genesis, membership: MembershipAt): void {
-    if (this.#identity.genesis === null && this.#founding.isFresh)
+    if (this.#identity.genesis === null && this.founding.isFresh)
       return this.#effects.admitted(genesis, membership);
     this.members.heard(membership, this.#links).catch((error: unknown) => this.#effects.failed(error));
   }
@@ -196,10 +199,11 @@ export class Peers {
   #up(name: string, hello: PeerHello): void {
     const peer = memberId(name, hello.incarnation);
     this.#ids.set(name, peer);
+    this.#linkFailed(name, null);
     this.linked.set(peer, hello.client);
     this.#supportedLevels.linkUp(peer, hello.levelMax);
     this.#recentEvents.linkUp(name, hello.client);
-    this.#founding.linkUp(hello);
+    this.founding.linkUp(hello);
     this.#effects.post({ type: 'peerUp', peer, client: hello.client });
   }
 
@@ -210,7 +214,7 @@ export class Peers {
     this.#supportedLevels.linkDown(peer);
     this.#goneSince.set(peer, this.#clock.now());
     this.#recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
-    this.#founding.linkDown(name);
+    this.founding.linkDown(name);
     this.#effects.post({ type: 'peerDown', peer, closed: reason === 'closed' });
   }
 
@@ -222,7 +226,7 @@ export class Peers {
 
   #heard(name: string, messages: readonly PeerMessage[]): void {
     for (const message of messages) {
-      if (message.type === 'genesis') this.#founding.genesis(name, message.genesis);
+      this.founding.heard(name, message);
       if (message.type === 'placeWanted') this.members.passedOn(message, this.#effects.core());
     }
     this.#effects.post({ type: 'peerMessages', peer: this.#idOf(name), messages });
@@ -236,7 +240,17 @@ export class Peers {
   #asked(question: PlaceWanted): PeerMessage {
     const answer = this.members.answer(question, this.#effects.core(), this.#links);
     if (answer.type !== 'admitted' && question.memberSince === null) this.#passOn(question);
+    if (this.members.greeted(question)) {
+      this.#clusterExists(question.nodeId);
+      this.#search.hurry();
+    }
     return answer;
+  }
+
+  #clusterExists(member: string): void {
+    const didAwaitInit = this.founding.awaitsInit;
+    this.founding.clusterExists(member);
+    if (didAwaitInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
   }
 
   #passOn(question: PlaceWanted): void {
@@ -244,17 +258,9 @@ export class Peers {
     this.#links.flush();
   }
 
-  /**
-   * Returns the nodes to ask for the current membership. If no leader is reachable, returns all other nodes. Otherwise
-   * returns the members that should have connected to this node but have not.
-   */
-  #silent(hasPlace: boolean): readonly PeerAddress[] {
-    const core = this.#effects.core();
-    if (hasPlace && core === null) return [];
-    if (core?.loop.view.isLed !== true) return this.members.others;
-    const { nodeId: self } = this.#identity;
-    const members = this.members.known?.peers ?? [];
-    return members.filter(({ id }) => dials(id, self) && !this.#links.isUp(id));
+  /** Returns all other nodes if this node is not a member, or if its running core has no leader; otherwise none. */
+  #withoutLeader(hasPlace: boolean): readonly PeerAddress[] {
+    return !hasPlace || this.#effects.core()?.loop.view.isLed === false ? this.members.others : [];
   }
 
   #tellMoves(): void {
@@ -268,7 +274,12 @@ export class Peers {
     }
   }
 
+  #linkFailed(peer: string | null, why: string | null): void {
+    if (peer !== null && this.#linkFailures.has(peer)) this.#linkFailures.set(peer, why);
+  }
+
   #warned(warning: LinkWarning): void {
+    if (warning.kind !== 'settings') this.#linkFailed(warning.peer, warning.message);
     if (warning.code !== 'INCARNATION_FENCED') return this.#recentEvents.linkWarning(warning);
     // This node and the peer disagree about which incarnations are members. Fetching the current membership resolves
     // that, so no warning is logged.

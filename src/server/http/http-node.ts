@@ -4,6 +4,7 @@ import type { Caller } from '../../kv/contract/caller.ts';
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { Need } from '../authorization/needs.ts';
 import type { MemberWish } from '../cluster/changes.ts';
+import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { AuditRecord } from '../contract/audit.ts';
 import type { TransferOutcome } from '../contract/loop-io.ts';
@@ -41,6 +42,8 @@ export interface HttpNode {
   ): Promise<ServerMessage>;
   /** Transfers leadership to node `to`. If `to` is null, the follower with the longest log is chosen. */
   transfer(to: string | null): Promise<TransferOutcome>;
+  /** Founds a cluster; see `RunningNode.init`. */
+  init(options: InitOptions): Promise<InitResult>;
   /** Resolves when this node has applied every write and change of members that was answered before the call. */
   catchUp(timeoutMs: number): Promise<void>;
   /** Adds or removes a member, and resolves when that is committed. See `AskedChanges.make`. */

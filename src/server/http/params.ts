@@ -19,6 +19,7 @@ const NAMES = {
   increment: ['timeoutMs', 'increment'],
   delete: ['timeoutMs', 'ifPresent', 'ifRevision', 'ifVersion'],
   compact: ['timeoutMs', 'revision'],
+  init: ['timeoutMs', 'minUptimeMs'],
   transfer: ['to'],
   snapshot: ['timeoutMs'],
   drill: ['fault', 'forMs', 'dryRun'],

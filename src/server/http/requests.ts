@@ -16,6 +16,7 @@ import type { Audit } from '../contract/audit.ts';
 import type { RulesSource } from '../contract/host.ts';
 import type { ConnectionId, TransferOutcome } from '../contract/loop-io.ts';
 import type { MemberWish } from '../cluster/changes.ts';
+import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import { expose } from '../metrics/exposition.ts';
 import { nodeFamilies } from '../status/families.ts';
 import { Meters } from '../metrics/meters.ts';
@@ -35,6 +36,7 @@ interface HttpCore extends Pick<RunningCore, 'post' | 'meters'> {
 export interface HttpOwner extends Pick<DrilledNode, 'faults'> {
   /** Returns the running core; null until the node has joined its cluster, and while a snapshot is being installed. */
   core(): (HttpCore & ReturnType<DrilledNode['core']>) | null;
+  init(options: InitOptions): Promise<InitResult>;
   readonly changeMembers: HttpNode['changeMembers'];
   nextId(): ConnectionId;
   status(): NodeStatus;
@@ -65,7 +67,7 @@ const INTERRUPTIONS = {
  * sends one message and receives one answer.
  */
 export class HttpRequests
-  implements Omit<HttpNode, 'caller' | 'require' | 'audit' | 'submit' | 'takeSnapshot'>
+  implements Omit<HttpNode, 'caller' | 'require' | 'audit' | 'init' | 'submit' | 'takeSnapshot'>
 {
   readonly limits: NodeLimits;
   readonly drills: Drills;
@@ -103,6 +105,7 @@ export class HttpRequests
       recentPast: (sinceMs) => this.recentPast(sinceMs),
       metrics: () => this.metrics(),
       submit: (message, response) => this.submit(message, caller, response, address),
+      init: (options) => this.#owner.init(options),
       transfer: (to) => this.transfer(to),
       catchUp: (timeoutMs) => this.catchUp(timeoutMs),
       changeMembers: (wish, timeoutMs) => this.changeMembers(wish, timeoutMs),

@@ -11,6 +11,7 @@ import { audited } from './audited.ts';
 import { serveBackup } from './serve-backup.ts';
 import { asksForDashboard, serveDashboard } from './dashboard-files.ts';
 import { serveDrill } from './serve-drill.ts';
+import { serveInit } from './serve-init.ts';
 import { sendError, sendJson, sendMayRead, sendNotAllowed, sendText } from './answers.ts';
 import { serveCompact, serveKey } from './kv.ts';
 import { checkNames, flag, timeoutOf, whole } from './params.ts';
@@ -35,6 +36,7 @@ GET    /v1/kv/?prefix=P&limit=N    records as JSON; for the next page add ?after
 PUT    /v1/kv/KEY                  the body becomes the value; ?ifAbsent, ?ifPresent, ?ifRevision=N, ?ifVersion=N, ?lease=ID
 POST   /v1/kv/KEY?increment=N      atomic counter
 DELETE /v1/kv/KEY
+POST   /v1/init?timeoutMs=N        founds a new cluster, as quorate init does; never for a node that has lost its data
 GET    /v1/members                 the members, including every change that was answered before
 POST   /v1/members?add=ID          lets a node join, and answers when that is committed; only on the leader
 POST   /v1/members?remove=ID       removes a node, and answers when that is committed; only on the leader
@@ -44,7 +46,7 @@ POST   /v1/drill?fault=F&forMs=N   the leader fails for N ms, if drills are allo
                                    ?dryRun only checks whether a drill is possible
 GET    /v1/snapshot                a snapshot of all keys as a file, for quorate snapshot verify and restore
 
-Changes of members, compact, transfer, drill and snapshot need this header, which web pages cannot add:
+init, changes of members, compact, transfer, drill and snapshot need this header, which web pages cannot add:
 curl -H '${ORDER_HEADER}: 1' -o FILE http://HOST:PORT/v1/snapshot
 `;
 
@@ -89,7 +91,7 @@ interface Order {
   readonly need: Need;
   /**
    * Returns the target of the action, such as a node name, for the audit record. Returns null to skip the record,
-   * because the request changes nothing or because the node's event loop already audits it.
+   * because the request changes nothing or because it is audited elsewhere.
    */
   readonly target: (url: HttpTarget) => string | null;
   readonly serve: (response: ServerResponse, url: HttpTarget, node: HttpNode) => void | Promise<void>;
@@ -105,6 +107,7 @@ const ALL: Need = { right: 'all' };
  * protection against cross-site request forgery.
  */
 const ORDERS: ReadonlyMap<string, Order> = new Map<string, Order>([
+  ['/v1/init', { operation: 'init', method: 'POST', need: ALL, target: () => null, serve: serveInit }],
   [
     '/v1/compact',
     { operation: 'compact', method: 'POST', need: ALL, target: () => null, serve: serveCompact },

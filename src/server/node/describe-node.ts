@@ -33,7 +33,7 @@ export interface StatusSources {
   readonly identity: Identity | null;
   readonly life: Pick<CoreLifecycle, 'core' | 'comparison'> | null;
   /** null until the data directory is open. */
-  readonly peers: Pick<Peers, 'linked' | 'members' | 'settingsDiffer'> | null;
+  readonly peers: Pick<Peers, 'linked' | 'members' | 'founding' | 'settingsDiffer'> | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
   readonly freeBytes: number | null;
@@ -74,6 +74,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     level: levelOf(sources),
     phase: sources.phase,
     waitingFor: sources.waitingFor,
+    awaitsInit: sources.peers?.founding.awaitsInit ?? false,
     cluster: settings.clusterName,
     clusterId: identity?.genesis?.clusterId ?? null,
     incarnation: identity?.incarnation ?? '',

@@ -15,6 +15,7 @@ import { ClientMemory } from '../clients/client-memory.ts';
 import { ClientPort } from '../clients/client-port.ts';
 import { AskedChanges } from '../cluster/asked-changes.ts';
 import type { MemberWish } from '../cluster/changes.ts';
+import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
 import { openOwnDirectory } from '../cluster/own-directory.ts';
 import { Peers } from '../cluster/peers.ts';
 import { untakenBytesMax } from '../config/memory.ts';
@@ -50,6 +51,7 @@ export class RunningNode {
   readonly #clients: ClientPort;
   readonly #http: HttpRequests;
   readonly #etcd: EtcdPort;
+  readonly #inits: InitRequests;
   readonly #changes: AskedChanges;
   readonly #failovers: FailoverRecords;
   readonly #disk: DiskWatch;
@@ -102,11 +104,16 @@ export class RunningNode {
         faults: host.faults,
         rules: host.rules,
         audit: host.audit,
+        init: (options) => this.init(options),
         changeMembers: (wish, timeoutMs) => this.#changes.make(wish, timeoutMs),
       },
       settings.limits,
       new HttpBodies(this.#memory, host.clock, limits.callerWeights),
     );
+    this.#inits = new InitRequests(host.clock, {
+      identity: () => this.#directory?.identity ?? null,
+      founding: () => this.#peers?.founding ?? null,
+    });
     this.#etcd = new EtcdPort({
       accept: (...client) => this.#accept(...client),
       askedBy: (...from) => this.#http.askedBy(...from),
@@ -202,6 +209,18 @@ export class RunningNode {
       await this.#host.audit?.stop();
       throw error;
     }
+  }
+
+  /**
+   * Founds a new cluster of all nodes in the setting `peers`, as `quorate init` does. Call it once, on any one of them,
+   * and never at every start: a node that has lost its data would found a second cluster. Resolves when this node has
+   * stored the cluster id; if it had one before, nothing changes.
+   *
+   * Rejects with INIT_REFUSED if one of the nodes has heard of an existing cluster, and with NOT_FOUNDED if one is
+   * missing. After any other error, repeating the call finishes what has begun.
+   */
+  async init(options: InitOptions = {}): Promise<InitResult> {
+    return await this.#inits.init(options);
   }
 
   readonly #accept: ListenerHandlers['onClient'] = (socket, caller, address) => {
@@ -412,6 +431,7 @@ export class RunningNode {
   }
 
   async #closeParts(): Promise<void> {
+    this.#inits.close();
     this.#disk.stop();
     this.#heap?.stop();
     this.#host.rules?.stop();

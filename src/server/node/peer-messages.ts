@@ -56,6 +56,9 @@ export function receivePeerMessages(
         break;
       case 'hello':
       case 'refuse':
+      case 'initPoll':
+      case 'initAnswer':
+      case 'initAgreed':
       case 'genesis':
       case 'ping':
       case 'piece':

@@ -26,6 +26,8 @@ export interface NodeStatus {
   readonly phase: 'starting' | 'recovering' | 'serving' | 'stopping';
   /** While starting or recovering: what the node waits for, and why. */
   readonly waitingFor: string;
+  /** True while the node is empty and has heard of no cluster. It may be new, or it may have lost its data. */
+  readonly awaitsInit: boolean;
   readonly cluster: string;
   readonly clusterId: string | null;
   readonly incarnation: string;

@@ -3,6 +3,7 @@
  * process runs the production class `RunningNode` on simulated hardware.
  */
 import type { MemberWish } from '../../server/cluster/changes.ts';
+import type { InitOptions } from '../../server/cluster/init-requests.ts';
 import { RunningNode } from '../../server/node/node.ts';
 import type { Logger } from '../../server/contract/logger.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
@@ -226,6 +227,18 @@ export class SimulatedNode {
         // The shutdown can fail, because its final disk write is subject to disk faults like any other write.
         (error: unknown) => this.#exit(process, asQuorateError(error)),
       );
+    });
+  }
+
+  /** Asks this node to found a cluster, as `quorate init` does. A failure (a QuorateError) is ignored. */
+  init(options: InitOptions): void {
+    const process = this.#process;
+    this.#world.kernel.promised();
+    process?.self.run(() => {
+      this.#world.note(() => `${this.id} is asked to found a cluster`);
+      process.running.init(options).catch((error: unknown) => {
+        if (!QuorateError.is(error)) this.#world.kernel.fail(error);
+      });
     });
   }
 

@@ -57,6 +57,7 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
 /** The delay after which the simulator, like a supervisor, restarts a process that has exited. */
 const RESTART_MS = 500;
 const CHECK_EVERY_MS = 250;
+const INIT_AGAIN_MS = 500;
 
 class Simulation {
   readonly kernel = new Kernel();
@@ -165,6 +166,7 @@ class Simulation {
     const { rounds, faults } = this.#plan;
     this.network.weather.climate = this.#plan.climate;
     for (const node of this.nodes) node.start();
+    this.#initUntilFounded(this.#plan.seed);
     for (const worker of this.#workers()) worker.work();
     for (const fault of faults) {
       this.kernel.schedule(fault.atMs, () => {
@@ -232,6 +234,15 @@ class Simulation {
     this.kernel.fail(
       new LawBroken('a node without faults keeps running', node.member, this.kernel.now(), sentence),
     );
+  }
+
+  /** Runs `init` as an operator does: at one founder, and again at the next until one of them has a cluster. */
+  #initUntilFounded(turn: number): void {
+    const founders = this.nodes.slice(0, this.#plan.size);
+    if (founders.some(({ running }) => (running?.core ?? null) !== null)) return;
+    // Requests overlap, so that some runs have two at once.
+    founders[turn % founders.length]?.init({ timeoutMs: 4 * INIT_AGAIN_MS });
+    this.kernel.schedule(INIT_AGAIN_MS, () => this.#initUntilFounded(turn + 1));
   }
 
   #reviveSoon(node: SimulatedNode): void {

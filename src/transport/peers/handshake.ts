@@ -10,6 +10,7 @@
  *   | the peer has our own node id                                          | WRONG_NODE         |
  *   | the peer meant to reach a different node                              | WRONG_NODE         |
  *   | we meant to reach a different node                                    | WRONG_NODE         |
+ *   | only the peer has a cluster, and it is not in our list of peers       | INCARNATION_FENCED |
  *   | we have no cluster yet, and the peer is not in our list of peers      | WRONG_NODE         |
  *   | the peer connected to us, although the smaller node id must connect   | PROTOCOL_MISMATCH  |
  *   | the peer, with its current data directory, is not a cluster member    | INCARNATION_FENCED |
@@ -204,6 +205,8 @@ function otherNode(own: OwnSide, other: PeerHello): Refused | null {
     );
   }
   if (own.genesis === null && !self.voters.includes(other.nodeId)) {
+    // The list need not be corrected: the member greets this node, which then asks it for a place.
+    if (other.clusterId !== null) return mustAskToJoin(self.nodeId, self.clusterName);
     return refuse(
       'WRONG_NODE',
       `${other.nodeId} is not in the list of peers of ${self.nodeId} (${self.voters.join(', ')})`,
@@ -236,7 +239,11 @@ function otherIncarnation(own: OwnSide, other: PeerHello): Refused | null {
   const { genesis } = own;
   if (genesis === null) return null;
   if (membersOf(own)?.get(other.nodeId)?.includes(other.incarnation) === true) return null;
-  const message = `${other.nodeId} with its data directory is not a member of cluster "${genesis.clusterName}" and has to ask to join`;
+  return mustAskToJoin(other.nodeId, genesis.clusterName);
+}
+
+function mustAskToJoin(nodeId: string, clusterName: string): Refused {
+  const message = `${nodeId} with its data directory is not a member of cluster "${clusterName}" and has to ask to join`;
   // The message gives the operator no advice, because the refused node asks to join automatically.
   return { accept: false, code: 'INCARNATION_FENCED', message };
 }

@@ -118,6 +118,9 @@ export function estimatedBytes(message: PeerMessage): number {
       return HEAD_BYTES + (message.membership.roster?.length ?? 0) * RESULT_BYTES;
     case 'genesis':
       return HEAD_BYTES + message.genesis.voters.length * RESULT_BYTES;
+    case 'initPoll':
+    case 'initAnswer':
+    case 'initAgreed':
     case 'hello':
     case 'refuse':
     case 'readIndex':

@@ -26,13 +26,15 @@ const PAUSE_MS = 1_000;
 export interface PlaceSeekerHandlers {
   /** Called when a peer answers that this node is a member of its cluster. */
   admitted(genesis: Genesis, membership: Membership, index: LogIndex): void;
-  /** Called when a peer has refused the request or cannot decide it yet, or when the wrong server has answered. */
+  /** Called when a peer has refused the request or cannot decide it yet. */
   refused(peer: string, why: string, code: ErrorCode): void;
+  /** Called when the server at a peer's address responds, but is not that node's peer port. */
+  foreign(peer: string, why: string): void;
 }
 
 export class PlaceSeeker {
   readonly #options: PeerLinksOptions;
-  readonly #question: PlaceWanted;
+  readonly #question: () => PlaceWanted;
   readonly #handlers: PlaceSeekerHandlers;
   readonly #clock: Clock;
   readonly #tuning: LinkTuning;
@@ -40,7 +42,7 @@ export class PlaceSeeker {
   readonly #sockets = new Set<FrameSocket>();
   #isDone = false;
 
-  constructor(options: PeerLinksOptions, question: PlaceWanted, handlers: PlaceSeekerHandlers) {
+  constructor(options: PeerLinksOptions, question: () => PlaceWanted, handlers: PlaceSeekerHandlers) {
     this.#options = options;
     this.#question = question;
     this.#handlers = handlers;
@@ -61,7 +63,7 @@ export class PlaceSeeker {
         addresses,
         {
           onOpen: (socket) => this.#ask(id, socket, dialler),
-          onForeign: (_address, reason) => this.#handlers.refused(id, reason, 'WRONG_NODE'),
+          onForeign: (_address, reason) => this.#handlers.foreign(id, reason),
         },
       );
       return dialler;
@@ -89,7 +91,7 @@ export class PlaceSeeker {
       this.#sockets.delete(socket);
       dialler.redial();
     });
-    socket.send(encodePeerMessages([this.#question]));
+    socket.send(encodePeerMessages([this.#question()]));
   }
 
   #answered(peer: string, socket: FrameSocket, data: unknown): void {

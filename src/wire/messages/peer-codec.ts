@@ -14,7 +14,14 @@ import { packFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, Result } from '../frames/frame.ts';
 import { asMemberId } from '../names/member-id.ts';
 import { RESOURCES } from './peer-protocol.ts';
-import type { ForwardResult, Genesis, GenesisVoter, PeerMessage, SnapshotManifest } from './peer-protocol.ts';
+import type {
+  ForwardResult,
+  Genesis,
+  GenesisVoter,
+  InitObjection,
+  PeerMessage,
+  SnapshotManifest,
+} from './peer-protocol.ts';
 import {
   bool,
   bytes,
@@ -112,10 +119,13 @@ const hexId: Shape<string> = {
   },
 };
 
-const genesis: Shape<Genesis> = record<Genesis>({
-  clusterId: hexId,
-  clusterName: name,
-  voters: list(record<GenesisVoter>({ id: name, incarnation: hexId })),
+const founders = list(record<GenesisVoter>({ id: name, incarnation: hexId }));
+
+const genesis: Shape<Genesis> = record<Genesis>({ clusterId: hexId, clusterName: name, voters: founders });
+
+const initObjection = record<InitObjection>({
+  reason: oneOf<InitObjection['reason']>('cluster', 'unlinked', 'young'),
+  nodes: list(name),
 });
 
 const settingPairs = list(record<{ setting: string; printed: string }>({ setting: name, printed: sentence }));
@@ -280,6 +290,9 @@ const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
     },
   },
   refuse: { tag: 11, fields: { code: errorCode, message: sentence } },
+  initPoll: { tag: 40, fields: { round: count, minUptimeMs: count } },
+  initAnswer: { tag: 41, fields: { round: count, objection: nullable(initObjection) } },
+  initAgreed: { tag: 42, fields: { voters: founders } },
   genesis: { tag: 12, fields: { genesis } },
   raft: { tag: 13, fields: { message: raftMessage } },
   forward: { tag: 14, fields: { batch, requests: forwardedRequests } },

@@ -19,9 +19,10 @@ export type PeerMessage =
   /** Sent before closing a connection, with the reason. */
   | { readonly type: 'refuse'; readonly code: ErrorCode; readonly message: string }
   /**
-   * A request to join the cluster. A node sends it instead of `hello` in two cases: the node is not a member yet, or it
-   * has had no leader for a long time. The receiver answers `admitted` if the sender is a member, or `refuse` if not.
-   * The connection is then closed. Members forward a new node's request to each other, so that it reaches the leader.
+   * A request to join the cluster. A node sends it instead of `hello` in three cases: the node is not a member yet, it
+   * has had no leader for a long time, or the receiver is a member that is not connected. The receiver answers
+   * `admitted` if the sender is a member, or `refuse` if not. The connection is then closed. Members forward a new
+   * node's request to each other, so that it reaches the leader.
    */
   | PlaceWanted
   /** Tells the receiver that it is a member: `membership` is committed at `index` and contains the receiver. */
@@ -31,6 +32,7 @@ export type PeerMessage =
       readonly membership: Membership;
       readonly index: LogIndex;
     }
+  | InitMessage
   /**
    * Carries the cluster's founding record: its id and first voters. When a cluster is created, the node with the
    * smallest id sends this message to every voter. Later, any member sends it to voters that missed it.
@@ -100,6 +102,26 @@ export type PeerMessage =
    */
   | { readonly type: 'arriving' };
 
+/** The messages with which empty nodes carry out `quorate init` (server/cluster/bootstrap.ts). */
+export type InitMessage =
+  /** Asks whether the receiver objects to a new cluster. It must object if it has run for less than `minUptimeMs`. */
+  | { readonly type: 'initPoll'; readonly round: number; readonly minUptimeMs: number }
+  | { readonly type: 'initAnswer'; readonly round: number; readonly objection: InitObjection | null }
+  /** Tells the node with the smallest id that none of these data directories has objected. */
+  | { readonly type: 'initAgreed'; readonly voters: readonly GenesisVoter[] };
+
+/**
+ * Why a node does not agree to a new cluster:
+ *
+ *   cluster    a cluster exists. `nodes` has one node that is a member of it, or was one until it lost its data
+ *   unlinked   the node is not connected to `nodes`
+ *   young      the node has only just started, so the members of an existing cluster may not have reached it yet
+ */
+export interface InitObjection {
+  readonly reason: 'cluster' | 'unlinked' | 'young';
+  readonly nodes: readonly string[];
+}
+
 export interface PlaceWanted {
   readonly type: 'placeWanted';
   readonly clusterName: string;
@@ -143,8 +165,8 @@ export interface PeerHello {
 }
 
 /**
- * A cluster's founding record: its id, name and first voters. It is created once, when all configured voters are
- * connected and none of them belongs to a cluster yet. A node persists it before its first vote.
+ * A cluster's founding record: its id, name and first voters. It is created once, by `quorate init` or by a restore.
+ * A node persists it before its first vote.
  */
 export interface Genesis {
   readonly clusterId: string;

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 
 import type { Backend, Faults } from '../../../scripts/harness/backend.ts';
 import { Cluster } from '../../../scripts/harness/cluster.mjs';
-import { readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../../scripts/harness/status.mjs';
+import { initWhile, readStatus, STATUS_UNDER_FAULTS_TIMEOUT_MS } from '../../../scripts/harness/status.mjs';
 import { clusterOfTest, type Status } from '../../support/cluster.ts';
 import type { FaultNode } from '../../support/faults/vocabulary.ts';
 import { buildHosts, tearDown } from './build.ts';
@@ -69,6 +69,11 @@ export class Containers implements Backend {
 
   async status(node: FaultNode): Promise<Status> {
     return await readStatus(node, STATUS_UNDER_FAULTS_TIMEOUT_MS);
+  }
+
+  async initWhile(started: Promise<void>): Promise<void> {
+    const [first] = this.nodes;
+    await (first === undefined ? started : initWhile(first, started));
   }
 
   /**

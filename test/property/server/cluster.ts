@@ -253,6 +253,9 @@ function brief(message: PeerMessage): string {
       return `readIndexReply ${message.batch} ${message.index}`;
     case 'hello':
     case 'refuse':
+    case 'initPoll':
+    case 'initAnswer':
+    case 'initAgreed':
     case 'genesis':
     case 'space':
     case 'ping':

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
-import { closeFolder, foundedNodes, openFolder } from '../../../src/cli/demo/folder.ts';
+import { closeFolder, openFolder, readMarker } from '../../../src/cli/demo/folder.ts';
 import { assertPortsFree, planNodes, portIsFree } from '../../../src/cli/demo/ports.ts';
 import { restarted, SHELL_COMMANDS } from '../../../src/cli/demo/shell-program.ts';
 import { splitWords } from '../../../src/cli/demo/words.ts';
@@ -91,13 +91,13 @@ describe('the data folder of a demo', () => {
   test('is kept if the user named it, and records the number of nodes', async () => {
     await using place = await scratch();
     const kept = path.join(place.path, 'deep', 'demo');
-    expect(await foundedNodes(kept)).toBe(null);
-    await closeFolder(await openFolder(kept, 5));
-    expect(await foundedNodes(kept)).toBe(5);
+    expect(await readMarker(kept)).toBe(null);
+    await closeFolder(await openFolder(kept, { nodes: 5, isFounded: false }));
+    expect(await readMarker(kept)).toEqual({ nodes: 5, isFounded: false });
   });
 
   test('is temporary if the user named none, and is deleted at the end', async () => {
-    const folder = await openFolder(undefined, 3);
+    const folder = await openFolder(undefined, { nodes: 3, isFounded: false });
     expect(folder.temporary).toBe(true);
     await closeFolder(folder);
     await expect(readdir(folder.path)).rejects.toMatchObject({ code: 'ENOENT' });
@@ -105,7 +105,7 @@ describe('the data folder of a demo', () => {
 
   test('causes DATA_DIR_UNUSABLE if it is temporary and cannot be created', async () => {
     vi.stubEnv('TMPDIR', '/nowhere');
-    const opening = openFolder(undefined, 3);
+    const opening = openFolder(undefined, { nodes: 3, isFounded: false });
     vi.unstubAllEnvs();
     await expect(opening).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
   });
@@ -113,8 +113,8 @@ describe('the data folder of a demo', () => {
   test('is refused and left unchanged if it contains files of another program', async () => {
     await using place = await scratch();
     await writeFile(path.join(place.path, 'letter.txt'), 'mine');
-    await expect(foundedNodes(place.path)).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
-    await expect(foundedNodes(path.join(place.path, 'letter.txt'))).rejects.toMatchObject({
+    await expect(readMarker(place.path)).rejects.toMatchObject({ code: 'DATA_DIR_UNUSABLE' });
+    await expect(readMarker(path.join(place.path, 'letter.txt'))).rejects.toMatchObject({
       code: 'DATA_DIR_UNUSABLE',
     });
     expect(await readdir(place.path)).toEqual(['letter.txt']);

@@ -37,6 +37,10 @@ function oneClusterOnAllDisks(world: World): void {
   if (ids.size > 1) throw new Error(`two clusters on the disks: ${[...ids].join(', ')}`);
 }
 
+function noRecord(world: World): void {
+  if (world.durable.length > 0) throw new Error('a cluster was founded');
+}
+
 const LAWS = [oneIdForTheSameDirectories, recordsNameTheirDirectory, oneClusterOnAllDisks];
 const FAULTS: ReadonlySet<string> = new Set(['crash', 'crashWhileStoring', 'wipe']);
 
@@ -44,31 +48,35 @@ interface Node {
   readonly history: readonly Step[];
   readonly faults: number;
   readonly dials: number;
+  readonly inits: number;
 }
 
-/** Explores every order of all events of two voters, up to a number of faults and connections. */
+/** Explores every order of all events of two voters, up to a number of faults, connections and attempts of init. */
 function exploreAll(
   faultsMax: number,
   dialsMax: number,
+  initsMax: number,
 ): { readonly states: number; readonly founded: number } {
   const seen = new Set<string>();
   let founded = 0;
-  let frontier: Node[] = [{ history: [], faults: 0, dials: 0 }];
+  let frontier: Node[] = [{ history: [], faults: 0, dials: 0, inits: 0 }];
   while (frontier.length > 0) {
     const next: Node[] = [];
     for (const node of frontier) {
       for (const step of replay(node.history).possible()) {
         const faults = node.faults + (FAULTS.has(step.type) ? 1 : 0);
         const dials = node.dials + (step.type === 'dial' ? 1 : 0);
-        if (faults > faultsMax || dials > dialsMax) continue;
+        const inits = node.inits + (step.type === 'init' ? 1 : 0);
+        if (faults > faultsMax || dials > dialsMax || inits > initsMax) continue;
         const history = [...node.history, step];
         const world = replay(history);
-        const key = `${faults} ${dials} ${world.key()}`;
+        const key = `${faults} ${dials} ${inits} ${world.key()}`;
         if (seen.has(key)) continue;
         seen.add(key);
         hold(world, LAWS, history);
+        if (inits === 0) hold(world, [noRecord], history);
         if (world.durable.length > 1) founded += 1;
-        next.push({ history, faults, dials });
+        next.push({ history, faults, dials, inits });
       }
     }
     frontier = next;
@@ -91,7 +99,7 @@ function hold(world: World, laws: readonly ((world: World) => void)[], history: 
 }
 
 test('two voters form only one cluster, whichever of them crashes, is wiped or hangs at any moment', () => {
-  const { states, founded } = exploreAll(2, 2);
+  const { states, founded } = exploreAll(2, 2, 2);
   // Ensures that clusters were formed in the exploration.
   expect(states).toBeGreaterThan(500);
   expect(founded).toBeGreaterThan(50);
@@ -105,6 +113,8 @@ const WEIGHTS: Readonly<Record<Step['type'], number>> = {
   dial: 8,
   deliver: 16,
   stored: 8,
+  init: 8,
+  greet: 0,
   notice: 4,
   crash: 1,
   crashWhileStoring: 2,
@@ -133,7 +143,7 @@ function run(
   }
 }
 
-const picks = array(nat(1_000_000), { minLength: 40, maxLength: 200, size: 'max' });
+const picks = array(nat(1_000_000), { minLength: 60, maxLength: 300, size: 'max' });
 /** The error contains the history. Finding a shorter one would take minutes. */
 const STOP_AT_ONCE = { endOnFailure: true };
 
@@ -178,3 +188,29 @@ test('one set of data directories never gets two cluster ids, despite copies and
   );
   expect(founded).toBeGreaterThan(20);
 });
+
+test('no order of events forms a cluster without init', () => {
+  assert(
+    property(picks, (choices) => {
+      run(new World(VOTERS, { a: 'a', b: 'b', c: 'c' }), choices, [noRecord], ({ type }) => type !== 'init');
+    }),
+    { numRuns: 50, ...STOP_AT_ONCE },
+  );
+});
+
+test.for(VOTERS)(
+  'init at any node forms no cluster once %s has been greeted, also if it was connected before',
+  (greeted) => {
+    assert(
+      property(picks, picks, (before, after) => {
+        const world = new World(VOTERS, { a: 'a', b: 'b', c: 'c' });
+        const keepsRunning = (step: Step): boolean => step.type !== 'crash' || step.place !== greeted;
+        world.take({ type: 'start', place: greeted });
+        run(world, before, [noRecord], (step) => step.type !== 'init' && keepsRunning(step));
+        world.take({ type: 'greet', place: greeted });
+        run(world, after, [noRecord], keepsRunning);
+      }),
+      { numRuns: 30, ...STOP_AT_ONCE },
+    );
+  },
+);

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 
 import { bootstrapStep, NOT_STARTED } from '../../../src/server/cluster/bootstrap.ts';
 import type { Bootstrap, BootstrapAction, BootstrapInput } from '../../../src/server/cluster/bootstrap.ts';
-import type { Genesis } from '../../../src/wire/messages/peer-protocol.ts';
+import type { Genesis, InitMessage, InitObjection } from '../../../src/wire/messages/peer-protocol.ts';
 
 const VOTERS = ['a', 'b', 'c'];
 
@@ -12,6 +12,14 @@ function fresh(nodeId: string): { nodeId: string; incarnation: string; clusterId
 
 function up(nodeId: string): BootstrapInput {
   return { type: 'linkUp', hello: fresh(nodeId) };
+}
+
+function from(nodeId: string, message: InitMessage): BootstrapInput {
+  return { type: 'initMessage', from: nodeId, message, uptimeMs: 0 };
+}
+
+function agrees(nodeId: string, round = 1): BootstrapInput {
+  return from(nodeId, { type: 'initAnswer', round, objection: null });
 }
 
 describe('the bootstrap of a node', () => {
@@ -34,9 +42,19 @@ describe('the bootstrap of a node', () => {
 
   const start: BootstrapInput = { type: 'start', stored: null };
 
-  test('stores a new genesis record, and sends it and starts voting only when it is durable', () => {
-    expect(feed('a', start, up('b'), up('c'), { type: 'stored' })).toEqual([
+  const init: BootstrapInput = { type: 'init', minUptimeMs: 0, uptimeMs: 0 };
+  const agreed: InitMessage = { type: 'initAgreed', voters: genesis.voters };
+  const poll: InitMessage = { type: 'initPoll', round: 1, minUptimeMs: 0 };
+
+  test('stores a new genesis record when all have answered init, and sends it and starts voting only when it is durable', () => {
+    expect(feed('a', start, up('b'), up('c'), init, agrees('b'), agrees('c'), { type: 'stored' })).toEqual([
       [],
+      [],
+      [],
+      [
+        { type: 'tell', peer: 'b', message: poll },
+        { type: 'tell', peer: 'c', message: poll },
+      ],
       [],
       [
         { type: 'announce', genesis },
@@ -50,14 +68,54 @@ describe('the bootstrap of a node', () => {
     ]);
   });
 
-  test('does not count a peer that has disconnected or that already has a cluster', () => {
-    expect(feed('a', start, up('b'), { type: 'linkDown', peer: 'b' }, up('c')).flat()).toEqual([]);
-    const member: BootstrapInput = { type: 'linkUp', hello: { ...fresh('c'), clusterId: 'other' } };
-    expect(feed('a', start, up('b'), member).flat()).toEqual([]);
+  const foreign: BootstrapInput = { type: 'linkUp', hello: { ...fresh('c'), clusterId: 'other' } };
+  const greeted: BootstrapInput = { type: 'clusterExists', member: 'd' };
+
+  test.for<[string, readonly BootstrapInput[], InitObjection]>([
+    [
+      'a peer has disconnected',
+      [up('b'), { type: 'linkDown', peer: 'b' }, up('c')],
+      { reason: 'unlinked', nodes: ['b'] },
+    ],
+    ['a peer has a cluster', [up('b'), foreign], { reason: 'cluster', nodes: ['c'] }],
+    ['it has been greeted', [up('b'), up('c'), greeted], { reason: 'cluster', nodes: ['d'] }],
+  ])('objects to init, to a poll and to the result of a poll if %s', ([, before, objection]) => {
+    expect(feed('a', start, ...before, init, from('c', poll), from('c', agreed)).flat()).toEqual([
+      { type: 'objected', by: 'a', objection },
+      { type: 'tell', peer: 'c', message: { type: 'initAnswer', round: 1, objection } },
+    ]);
   });
 
-  test('creates no genesis record unless the node has the smallest id', () => {
-    expect(feed('b', start, up('a'), up('c')).flat()).toEqual([]);
+  test('objects while it has run for less than the time that init demands', () => {
+    const early = from('b', { ...poll, minUptimeMs: 1 });
+    expect(feed('a', start, up('b'), up('c'), { ...init, minUptimeMs: 1 }, early).flat()).toMatchObject([
+      { type: 'objected', objection: { reason: 'young' } },
+      { message: { objection: { reason: 'young' } } },
+    ]);
+  });
+
+  test.for<[string, readonly BootstrapInput[]]>([
+    ['init was abandoned', [{ type: 'initAbandoned' }]],
+    ['the answer belongs to an earlier poll', [{ type: 'initAbandoned' }, init, agrees('b', 2)]],
+    ['a node that had agreed has reconnected', [{ type: 'linkDown', peer: 'b' }, up('b')]],
+    ['the node itself was greeted meanwhile', [greeted]],
+  ])('founds nothing on the last answer if %s', ([, between]) => {
+    const actions = feed('a', start, up('b'), up('c'), init, agrees('b'), ...between, agrees('c')).flat();
+    expect(actions.map(({ type }) => type)).not.toContain('store');
+  });
+
+  test('creates no genesis record unless the node has the smallest id, but tells that node', () => {
+    const inputs = [start, up('a'), up('c'), init, agrees('a'), agrees('c'), from('c', agreed)];
+    expect(feed('b', ...inputs).slice(-2)).toEqual([[{ type: 'tell', peer: 'a', message: agreed }], []]);
+  });
+
+  test("founds on another node's poll only with the data directories that were polled", () => {
+    expect(feed('a', start, up('b'), up('c'), from('b', agreed)).flat()).toContainEqual({
+      type: 'store',
+      genesis,
+    });
+    const wiped: BootstrapInput = { type: 'linkUp', hello: { ...fresh('c'), incarnation: 'new' } };
+    expect(feed('a', start, up('b'), wiped, from('b', agreed)).flat()).toEqual([]);
   });
 
   test('sends a stored genesis record only to peers that are named in it and have no cluster yet', () => {

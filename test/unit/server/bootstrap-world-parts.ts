@@ -37,7 +37,9 @@ export interface Place {
 }
 
 export type Step =
-  | { readonly type: 'start' | 'crash' | 'stored' | 'wipe'; readonly place: string }
+  | { readonly type: 'start' | 'crash' | 'stored' | 'wipe' | 'init'; readonly place: string }
+  /** A member of a cluster outside this world greets the node. */
+  | { readonly type: 'greet'; readonly place: string }
   | { readonly type: 'crashWhileStoring'; readonly place: string }
   | { readonly type: 'dial'; readonly place: string; readonly to: string }
   | { readonly type: 'deliver' | 'notice'; readonly end: number };
@@ -59,6 +61,9 @@ export function worldKey(places: readonly Place[], ends: readonly End[]): string
       ? null
       : [
           process.state.phase,
+          process.state.phase === 'fresh'
+            ? [process.state.knownMember, process.state.round, process.state.awaited]
+            : null,
           [...process.state.linked.values()],
           process.storing,
           process.drawn,

@@ -65,6 +65,12 @@ export class World {
       if (end.inbox.length > 0) steps.push({ type: 'deliver', end: index });
       if (end.other === null) steps.push({ type: 'notice', end: index });
     });
+    // `init` comes last, so that `settle` first delivers what is on its way. Where it would do nothing, it is left out.
+    for (const { name, process } of this.places.values()) {
+      const state = process?.state;
+      const isIdle = state?.phase === 'fresh' && state.awaited.length === 0 && state.knownMember === null;
+      if (isIdle && state.linked.size === this.#voters.length - 1) steps.push({ type: 'init', place: name });
+    }
     return steps;
   }
 
@@ -86,6 +92,12 @@ export class World {
         break;
       case 'wipe':
         Object.assign(this.place(step.place).disk, { incarnation: this.#draw(), genesis: null });
+        break;
+      case 'init':
+        this.#feed(this.place(step.place), { type: 'init', minUptimeMs: 0, uptimeMs: 0 });
+        break;
+      case 'greet':
+        this.#feed(this.place(step.place), { type: 'clusterExists', member: 'stranger' });
         break;
       case 'dial':
         this.#dial(this.place(step.place), this.place(step.to));
@@ -201,6 +213,13 @@ export class World {
         if (end?.phase === 'up') end.other?.inbox.push({ type: 'genesis', genesis: action.genesis });
         break;
       }
+      case 'tell': {
+        const end = process.slots.get(action.peer);
+        if (end?.phase === 'up') end.other?.inbox.push(action.message);
+        break;
+      }
+      case 'objected':
+        break;
       case 'founded':
         if (place.disk.genesis?.clusterId !== action.genesis.clusterId)
           throw new Error('votes before it is durable');
@@ -272,6 +291,11 @@ export class World {
     if (message.type === 'refuse') return this.#close(end);
     if (message.type === 'hello') return this.#greeted(place, end, message);
     if (end.phase === 'confirming') this.#up(place, end);
+    if (
+      end.hello !== null &&
+      (message.type === 'initPoll' || message.type === 'initAnswer' || message.type === 'initAgreed')
+    )
+      this.#feed(place, { type: 'initMessage', from: end.hello.nodeId, message, uptimeMs: 0 });
     if (message.type === 'genesis' && end.hello !== null) {
       this.#feed(place, { type: 'genesis', from: end.hello.nodeId, genesis: message.genesis });
     }

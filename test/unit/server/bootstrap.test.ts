@@ -39,7 +39,9 @@ function isStoring(world: World, place: string): boolean {
 /** Runs without faults until this machine has a write in progress. */
 function runUntilStoring(world: World, place: string): void {
   for (let step = 0; step < 500 && !isStoring(world, place); step += 1) {
-    const next = world.possible().find(({ type }) => ['start', 'dial', 'deliver', 'notice'].includes(type));
+    const next = world
+      .possible()
+      .find(({ type }) => ['start', 'dial', 'deliver', 'notice', 'init'].includes(type));
     if (next === undefined) break;
     world.take(next);
   }
@@ -58,9 +60,11 @@ test('three new nodes form one cluster, and its durable genesis record lists all
   expect(world.refusals).toEqual([]);
 });
 
-test('a single voter forms its cluster alone', () => {
+test('a single voter waits for init, and then forms its cluster alone', () => {
   const world = new World(['a'], { a: 'a' });
   world.take({ type: 'start', place: 'a' });
+  expect(isStoring(world, 'a')).toBe(false);
+  take(world, 'init', 'a');
   take(world, 'stored', 'a');
   expect(world.place('a').process?.state.phase).toBe('founded');
 });
@@ -76,6 +80,8 @@ test('no cluster is formed while a voter is missing', () => {
       if (next === undefined) break;
       world.take(next);
     }
+    for (const place of VOTERS) if (place !== missing) world.take({ type: 'init', place });
+    expect(world.possible().filter(({ type }) => type === 'deliver')).toEqual([]);
     expect([...world.places.values()].map(({ process }) => process?.storing ?? null)).toEqual([
       null,
       null,
@@ -110,7 +116,7 @@ test.each([
   }
 });
 
-test('after all nodes are wiped, a new cluster is formed', () => {
+test('after all nodes are wiped, init forms a new cluster', () => {
   const world = founded();
   const [before] = clusterIds(world);
   wipe(world, ...VOTERS);
@@ -174,6 +180,12 @@ test('a member that missed the genesis record gets it from another member while 
 test('a data directory that was copied before the cluster was formed does not lead to a second cluster id', () => {
   const world = new World(VOTERS, PLACES);
   world.clone('b', 'b-copy');
+  // The copies keep replacing each other's connections, so `settle` alone would never get to init.
+  for (const place of VOTERS) world.take({ type: 'start', place });
+  for (let step = 0; step < 100 && !isStoring(world, 'a'); step += 1) {
+    const next = world.possible().find(({ type }) => ['dial', 'deliver', 'init'].includes(type));
+    if (next !== undefined) world.take(next);
+  }
   world.settle();
   const ids = new Set(clusterIds(world).filter((id) => id !== null));
   expect(ids.size).toBe(1);
@@ -186,7 +198,7 @@ test('two clusters with the same name stay separate and refuse each other', () =
     for (let step = 0; step < 500; step += 1) {
       const next = world.possible().find((each) => {
         if (each.type === 'dial') return side.includes(each.to) && side.includes(each.place);
-        return each.type === 'deliver' || each.type === 'stored';
+        return each.type === 'deliver' || each.type === 'stored' || each.type === 'init';
       });
       if (next === undefined) break;
       world.take(next);

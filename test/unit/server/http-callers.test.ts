@@ -144,6 +144,7 @@ const node: HttpNode = {
   metrics: () => '',
   submit: unavailable,
   transfer: unavailable,
+  init: () => expect.unreachable(),
   catchUp: unavailable,
   changeMembers: () => Promise.resolve(false),
   takeSnapshot: unavailable,

@@ -48,6 +48,7 @@ function requests(
       }),
       faults: undefined,
       rules: rules && { rules },
+      init: () => expect.unreachable(),
       changeMembers: () => Promise.resolve(false),
       nextId: () => (connection += 1),
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else

@@ -31,8 +31,10 @@ const PEERS = [{ id: 'n2', address: { host: 'n2', port: 7401 } }];
 class Asking {
   readonly clock = new ManualClock();
   readonly failures: string[] = [];
+  readonly members = new Set<string>();
   dials = 0;
   isLeaderless = false;
+  isMissing = false;
   readonly #answer: PeerMessage;
   readonly search: PlaceSearch;
 
@@ -55,12 +57,14 @@ class Asking {
         ...options,
         clock,
         peers: () => (options.question().memberSince === null || this.isLeaderless ? PEERS : []),
+        missing: () => (this.isMissing ? PEERS : []),
         looked: () => {},
       },
       {
         admitted: () => expect.unreachable(),
         replaced: () => expect.unreachable(),
         waits: () => expect.unreachable(),
+        metMember: (peer) => this.members.add(peer),
         failed: ({ code }) => this.failures.push(code),
       },
     );
@@ -134,4 +138,31 @@ test('a member without a leader asks its peers about its membership at the secon
   expect(n2.dials).toBe(0);
   n2.clock.advance(1);
   expect(n2.dials).toBe(1);
+});
+
+test('a member with a leader greets a missing member within a second, then every second, and only while it is missing', () => {
+  const answer: PeerMessage = { type: 'refuse', code: 'NOT_FOUNDED', message: 'n2 is empty' };
+  const n1 = new Asking(answer, { question: questionOfMember, everyMs: 3_000 });
+  n1.clock.advance(10_001);
+  expect(n1.dials).toBe(0);
+  n1.isMissing = true;
+  n1.clock.advance(1_000);
+  expect(n1.dials).toBe(1);
+  n1.clock.advance(10_000);
+  expect(n1.dials).toBeGreaterThanOrEqual(11);
+  expect(n1.dials).toBeLessThanOrEqual(21);
+  n1.isMissing = false;
+  n1.clock.advance(500);
+  const before = n1.dials;
+  n1.clock.advance(30_000);
+  expect(n1.dials).toBe(before);
+});
+
+test.for([
+  ['NO_QUORUM', ['n2']],
+  ['NOT_FOUNDED', []],
+] as const)('the answer %s shows an empty node these members of a cluster: %j', ([code, members]) => {
+  const n1 = new Asking({ type: 'refuse', code, message: '' }, { question: () => QUESTION, everyMs: 3_000 });
+  n1.clock.advance(1);
+  expect([...n1.members]).toEqual(members);
 });

@@ -1,0 +1,49 @@
+import type { Command } from 'commander';
+import {
+  addEndpointsFlag,
+  addOutputFlag,
+  type ClientFlags,
+  readClientFlags,
+} from '../command/client-session.ts';
+import { duration, flag } from '../command/flags.ts';
+import type { Io } from '../terminal/io.ts';
+
+/** Longer than for other commands, because `init` often follows the start of the nodes at once. */
+const TIMEOUT_MS = 30_000;
+
+export function addInit(parent: Command, io: Io): Command {
+  const command = addEndpointsFlag(parent.command('init')).addOption(
+    flag(
+      '--timeout <TIME>',
+      `how long to wait for nodes that are starting; default ${TIMEOUT_MS / 1_000}s`,
+      duration,
+    ),
+  );
+  return addOutputFlag(command)
+    .summary('found a new cluster; run it once, after its nodes have started')
+    .description(
+      'Found a new cluster of the nodes in --peers. Send it to any of them. All must be running and empty, with the ' +
+        'same list of peers. On a cluster that exists it changes nothing. If it was interrupted, repeat it.',
+    )
+    .addHelpText('after', INIT_HELP)
+    .action(async () => {
+      const { reach, out } = readClientFlags(command, io);
+      const { timeout = TIMEOUT_MS } = command.opts<ClientFlags>();
+      const { init } = await import('./init.ts');
+      await init({ reach, out, io, timeoutMs: timeout });
+    });
+}
+
+const INIT_HELP = `
+Do not run it for a node that has lost its data, which rejoins by itself, or after snapshot restore. Do not put it into
+a service, a job or a hook: if nodes lose their data while the other members are unreachable, it founds a second cluster.
+
+It waits until every node has run for 3 s, so that the members of an existing cluster can reach them first. With TLS it
+needs a client certificate; an access token is not enough.
+
+Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster (INIT_REFUSED), 5 a node is missing
+or has other settings (NOT_FOUNDED, UNAVAILABLE), 6 interrupted: repeat it.
+
+Examples:
+  quorate init
+  quorate init --endpoints 10.0.0.1:7400 --tls certs/client`;

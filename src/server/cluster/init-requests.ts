@@ -1,0 +1,156 @@
+/**
+ * The open requests to found a cluster (`quorate init`). Each request repeats its attempt (bootstrap.ts) until this
+ * node has a cluster, a node objects for good, or the time is over. A request is never stored, so it ends with the
+ * process.
+ */
+import type { Millis } from '../../raft/contract/types.ts';
+import type { Identity } from '../../storage/index.ts';
+import type { Cancel, Clock } from '../../transport/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
+import { Deferred } from '../contract/deferred.ts';
+import type { Founding, InitObstacle } from './founding.ts';
+
+export interface InitOptions {
+  /**
+   * How long to wait for nodes that are not connected yet.
+   * @default 30_000
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * How long every node must have run. The members of an existing cluster need about a second to reach an empty node
+   * that has just started, and only then can it object. `quorate init` uses 3000.
+   * @default 0
+   */
+  readonly minUptimeMs?: number | undefined;
+  /** Ends the request with ABORTED. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface InitResult {
+  readonly clusterId: string;
+  /** False if the cluster existed before, so that the request has changed nothing. */
+  readonly isNew: boolean;
+}
+
+/** What the requests need of the node. Both are null while it opens its data directory. */
+export interface InitOwner {
+  identity(): Identity | null;
+  founding(): Pick<Founding, 'attemptInit' | 'abandonInit'> | null;
+}
+
+const TIMEOUT_MS: Millis = 30_000;
+const ATTEMPT_EVERY_MS: Millis = 50;
+/**
+ * How long a request still waits after a node has reported an existing cluster. That cluster may be the one that an
+ * interrupted or concurrent `init` has founded, whose genesis record is on its way to this node.
+ */
+const RECORD_ON_ITS_WAY_MS: Millis = 1_000;
+
+const REFUSED_HINT =
+  'an empty node rejoins its cluster by itself, and quorate status shows what it waits for. ' +
+  'Only if that cluster is given up: stop all its nodes, start all nodes of the new one with empty data directories, and repeat init';
+const NOT_FOUNDED_HINT = 'start every node of --peers, all with the same list, and repeat init';
+
+interface Request {
+  readonly result: Deferred<InitResult>;
+  readonly minUptimeMs: Millis;
+  readonly untilMs: Millis;
+  /** When a node first reported an existing cluster; null if none has. */
+  refusedAt: Millis | null;
+  /** True once the request has found the node without a cluster. */
+  wasEmpty: boolean;
+}
+
+export class InitRequests {
+  readonly #clock: Clock;
+  readonly #owner: InitOwner;
+  readonly #open = new Set<Request>();
+  #cancelAttempt: Cancel = () => {};
+  #isClosed = false;
+
+  constructor(clock: Clock, owner: InitOwner) {
+    this.#clock = clock;
+    this.#owner = owner;
+  }
+
+  async init({ timeoutMs = TIMEOUT_MS, minUptimeMs = 0, signal }: InitOptions): Promise<InitResult> {
+    if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0))
+      throw new QuorateError(
+        'INVALID_ARGUMENT',
+        'timeoutMs and minUptimeMs must be whole numbers of at least 0',
+      );
+    if (this.#isClosed) throw stopping();
+    if (signal?.aborted === true) throw aborted();
+    const result = new Deferred<InitResult>();
+    const untilMs = this.#clock.now() + timeoutMs;
+    const request: Request = { result, minUptimeMs, untilMs, refusedAt: null, wasEmpty: false };
+    const abort = (): void => this.#end(request, aborted());
+    signal?.addEventListener('abort', abort);
+    this.#open.add(request);
+    this.#attempt();
+    try {
+      return await result.promise;
+    } finally {
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const request of this.#open) this.#end(request, stopping());
+  }
+
+  #attempt(): void {
+    this.#cancelAttempt();
+    this.#cancelAttempt = this.#clock.schedule(ATTEMPT_EVERY_MS, () => this.#attempt());
+    for (const request of this.#open) {
+      const ending = this.#endingOf(request);
+      if (ending !== null) this.#end(request, ending);
+    }
+  }
+
+  /** Makes one attempt. Returns the result of the request, or null if it goes on. */
+  #endingOf(request: Request): InitResult | QuorateError | null {
+    const identity = this.#owner.identity();
+    if (identity !== null && identity.genesis !== null) {
+      const { clusterId, voters } = identity.genesis;
+      // A node that has joined an older cluster meanwhile is not listed in the genesis record.
+      const isFounder = voters.some(({ incarnation }) => incarnation === identity.incarnation);
+      return { clusterId, isNew: request.wasEmpty && isFounder };
+    }
+    request.wasEmpty ||= identity !== null;
+    const obstacle = this.#owner.founding()?.attemptInit(request.minUptimeMs) ?? null;
+    const now = this.#clock.now();
+    if (obstacle?.isFinal === true) request.refusedAt ??= now;
+    const isRefused = obstacle?.isFinal === true && now - (request.refusedAt ?? now) >= RECORD_ON_ITS_WAY_MS;
+    return isRefused || now >= request.untilMs ? failureOf(obstacle) : null;
+  }
+
+  #end(request: Request, ending: InitResult | QuorateError): void {
+    this.#open.delete(request);
+    if (QuorateError.is(ending)) request.result.reject(ending);
+    else request.result.resolve(ending);
+    if (this.#open.size > 0) return;
+    this.#cancelAttempt();
+    this.#owner.founding()?.abandonInit();
+  }
+}
+
+function failureOf(obstacle: InitObstacle | null): QuorateError {
+  if (obstacle === null) {
+    const details = { hint: 'repeat init: it finishes what has begun' };
+    return new QuorateError('TIMEOUT', 'init has not finished in time', { details });
+  }
+  const [code, hint] = obstacle.isFinal
+    ? (['INIT_REFUSED', REFUSED_HINT] as const)
+    : (['NOT_FOUNDED', NOT_FOUNDED_HINT] as const);
+  return new QuorateError(code, `no cluster was founded: ${obstacle.message}`, { details: { hint } });
+}
+
+function stopping(): QuorateError {
+  return new QuorateError('SHUTTING_DOWN', 'the node is stopping', { outcome: 'unknown' });
+}
+
+function aborted(): QuorateError {
+  return new QuorateError('ABORTED', 'init was cancelled');
+}
