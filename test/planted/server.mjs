@@ -67,12 +67,13 @@ export const SERVER = [
     finder: { test: 'test/unit/server/placed-writes.test.ts' },
   },
   {
-    name: 'server-fetched-state-lacks-recalled',
-    harm: 'Chunks of a snapshot that remain from an earlier attempt count as fetched, but are not added to the state. The transfer never ends.',
-    file: 'src/server/snapshots/fetcher.ts',
-    find: 'if (chunk === null) break; state.add(chunk);',
-    replace: 'if (chunk === null) break;',
-    finder: { simulator: { kinds: ['broken-transfer'], load: 'light' } },
+    name: 'server-old-state-kept-while-installing',
+    harm: 'A node builds the state of a fetched snapshot before it has released its old one. If the keys fill half of its heap, it aborts at every start.',
+    file: 'src/server/node/core-lifecycle.ts',
+    find: 'this.#closeCore(this.#core); this.#begin(() => this.#install(manifest));',
+    replace:
+      'const old = this.#core; this.#closeCore(old); this.#begin(() => this.#install(manifest).then(() => old.halt()));',
+    finder: { test: 'test/unit/server/snapshots/installing.test.ts' },
   },
   {
     name: 'server-first-reply-for-all',

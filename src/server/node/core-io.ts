@@ -2,7 +2,9 @@
 import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
+import type { SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
+import type { SnapshotInstaller } from '../snapshots/installer.ts';
 import type { Restored } from '../snapshots/restore.ts';
 
 export interface CoreEffects
@@ -14,10 +16,10 @@ export interface CoreEffects
    */
   flush(): void;
   /**
-   * Called when a snapshot from a peer is durable and newer than this node's state. The node must then replace its
-   * `NodeCore` with one that starts from the snapshot.
+   * Called when all chunks of a peer's snapshot are on disk, and the snapshot is newer than this node's state. The node
+   * must then replace its `NodeCore` with one that starts from the snapshot.
    */
-  installed(restored: Restored): void;
+  fetched(manifest: SnapshotManifest): void;
   /** Returns the free disk space at the last check, or null if it is unknown. */
   freeBytes(): number | null;
   /** Called when the leader `by` has proof that this node has lost log entries that it had acknowledged. */
@@ -35,5 +37,6 @@ export interface CoreStores {
   readonly self: MemberId;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
+  readonly installer: SnapshotInstaller;
   readonly restored: Restored;
 }

@@ -1,9 +1,9 @@
 /**
  * Starts and replaces the `NodeCore` (Raft, state machine and event loop) of a node that has joined its cluster. A core
  * cannot replace its own state. So when a snapshot arrives from a peer, the core is stopped, and a new core opens the
- * data directory as after a restart:
+ * data directory as after a restart. The old state is released before the new one is built, because two may not fit:
  *
- *   open log and newest snapshot ──► run the core ──► a snapshot was received ──► stop, close the log ──► open …
+ *   open log and newest snapshot ──► run the core ──► a snapshot was fetched ──► close ──► install ──► open …
  *
  * If the node has lost data that it had acknowledged, node.ts replaces the data directory.
  */
@@ -22,10 +22,11 @@ import { turnAwayForwarded } from './peer-messages.ts';
 import { type ComparisonStatus, StateGuard } from '../integrity/state-guard.ts';
 import { WriteCounts } from '../cluster/write-counts.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import { SnapshotInstaller } from '../snapshots/installer.ts';
 import { type Restored, restoreState, stateOptions } from '../snapshots/restore.ts';
 
 export interface CoreLifecycleEffects
-  extends Omit<CoreEffects, 'installed' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'> {
+  extends Omit<CoreEffects, 'fetched' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'> {
   /** The client address of each connected peer. */
   readonly linked: ReadonlyMap<MemberId, string>;
   voters(): readonly MemberId[];
@@ -62,6 +63,7 @@ export class CoreLifecycle {
   readonly #effects: CoreLifecycleEffects;
   readonly #writeCounts: WriteCounts;
   readonly #guard: StateGuard;
+  readonly #installer: SnapshotInstaller;
   #core: NodeCore | null = null;
   #opening: Promise<void> = Promise.resolve();
   #closed = false;
@@ -83,6 +85,12 @@ export class CoreLifecycle {
       isOlderCopy: (by, writes) =>
         this.#hasForgotten(`${nameOf(by)} has seen ${writes} writes to this log, which now has fewer`),
       failed: (error) => effects.failed(error),
+    });
+    this.#installer = new SnapshotInstaller({
+      store: directory.snapshots,
+      clock: host.clock,
+      state: stateOptions(settings, host),
+      warn: (message) => log.warn({}, message),
     });
     this.#guard = new StateGuard({
       clock: host.clock,
@@ -201,13 +209,6 @@ export class CoreLifecycle {
     this.#begin(() => this.#directory.distrust(reason));
   }
 
-  /** Returns the manifest of the snapshot that ends at `last`; the newest one if there are several. */
-  #snapshotOf({ last }: Restored): SnapshotManifest {
-    const snapshot = this.#directory.snapshots.manifests.find((each) => isSame(each.last, last));
-    if (snapshot === undefined) throw new Error('the snapshot that was fetched is gone');
-    return snapshot;
-  }
-
   async #open(fetched: Restored | null): Promise<void> {
     const log = await this.#directory.openLog(genesisMembership(this.#genesis).membership);
     const { warnings } = this.#directory;
@@ -231,10 +232,10 @@ export class CoreLifecycle {
     const core = new NodeCore({
       settings: this.#settings,
       genesis: this.#genesis,
-      stores: { self: this.#self, log, snapshots, restored },
+      stores: { self: this.#self, log, snapshots, installer: this.#installer, restored },
       effects: {
         ...this.#effects,
-        installed: (next) => this.#beginAnew(next),
+        fetched: (manifest) => this.#beginAnew(manifest),
         digested: this.#guard.digested,
         isInDoubt: () => this.#guard.isInDoubt,
         agreedIndex: () => this.#guard.status.agreedIndex,
@@ -259,19 +260,33 @@ export class CoreLifecycle {
     core.start();
   }
 
-  #beginAnew(restored: Restored): void {
-    const old = this.#core;
-    if (old === null || this.#closed) return;
-    this.#log.info({ index: restored.last.index }, 'a snapshot was installed');
+  #beginAnew(manifest: SnapshotManifest): void {
+    if (this.#core === null || this.#closed) return;
+    this.#log.info({ id: manifest.id }, 'installing a snapshot');
+    this.#closeCore(this.#core);
+    this.#begin(() => this.#install(manifest));
+  }
+
+  /**
+   * This is a method of its own so that no closure of the installation refers to `old`. Such a reference would keep the
+   * old state in memory while the new one is built.
+   */
+  #closeCore(old: NodeCore): void {
     old.halt();
     this.#letGo();
     this.#effects.interrupted();
-    this.#begin(async () => {
-      await old.close();
-      if (this.#directory.identity.distrusted !== null)
-        await this.#directory.trust(this.#snapshotOf(restored));
-      await this.#openUnlessLost(restored);
-    });
+    this.#begin(() => old.close());
+  }
+
+  /** Opens a core with the fetched snapshot or, if that cannot be installed, with the node's own data again. */
+  async #install(manifest: SnapshotManifest): Promise<void> {
+    if (this.#closed) return;
+    const fetched = await this.#installer.install(manifest);
+    if (fetched !== null) {
+      this.#log.info({ index: manifest.last.index }, 'a snapshot was installed');
+      if (this.#directory.identity.distrusted !== null) await this.#directory.trust(manifest);
+    }
+    await this.#openUnlessLost(fetched);
   }
 }
 

@@ -24,7 +24,6 @@ import { SCRUB_PACE, Scrubber } from '../integrity/scrubber.ts';
 import { Meters } from '../metrics/meters.ts';
 import type { Applied } from '../snapshots/maker.ts';
 import type { HeldSnapshot } from '../snapshots/on-demand.ts';
-import { stateOptions } from '../snapshots/restore.ts';
 import { Snapshots } from '../snapshots/snapshots.ts';
 import { isShort, snapshotRoom } from '../space/reserve.ts';
 import type { CoreEffects, CoreStores } from './core-io.ts';
@@ -109,7 +108,7 @@ export class NodeCore implements RunningCore {
       post: this.post,
       failed: (error) => this.#diskFailed(error),
     });
-    this.#snapshots = this.#openSnapshots(settings, genesis, stores.snapshots, host, logger);
+    this.#snapshots = this.#openSnapshots(settings, genesis, stores, host, logger);
     this.scrubber = new Scrubber({
       clock: host.clock,
       log,
@@ -197,7 +196,7 @@ export class NodeCore implements RunningCore {
   #openSnapshots(
     settings: NodeSettings,
     { clusterId }: Genesis,
-    store: SnapshotStore,
+    { snapshots: store, installer }: CoreStores,
     host: NodeHost,
     logger: Logger,
   ): Snapshots {
@@ -214,7 +213,7 @@ export class NodeCore implements RunningCore {
         clusterId,
         committedAtStart: this.#log.recovered.commitHint,
         everyLogBytes: snapshotLogBytes,
-        state: stateOptions(settings, host),
+        installer,
         explain: this.#explain,
         drawName,
         roomFor: (freesBytes) => snapshotRoom(freesBytes, this.#effects.freeBytes(), diskReserveBytes),
@@ -240,7 +239,7 @@ export class NodeCore implements RunningCore {
           );
           this.#log.compact(through, (base) => this.post({ type: 'compacted', base }));
         },
-        installed: (restored) => this.#effects.installed(restored),
+        fetched: (manifest) => this.#effects.fetched(manifest),
         warn: (message) => logger.warn({}, message),
         failed: (error) => this.#diskFailed(error),
       },

@@ -1,12 +1,12 @@
 /**
  * Fetches a snapshot from the leader if this node lacks entries that the leader has compacted:
  *
- *   snapshotWanted ─► snapshot (its manifest) ─► partWanted, part, … ─► digest right, manifest durable ─► installed
+ *   snapshotWanted ─► snapshot (its manifest) ─► partWanted, part, … ─► all chunks on disk ─► installer.ts
  *
- * The state is created while the chunks arrive, so a snapshot is installed only if its content is right. After an
- * interruption the fetch continues where it stopped, with any node that has a snapshot of the same entry. All nodes
- * make their snapshots at the same entries and with the same bytes, and each chunk is checked. A failed fetch is
- * repeated after increasing pauses.
+ * The chunks go only to the disk, and the node keeps its state and its vote meanwhile. After an interruption the fetch
+ * continues where it stopped, with any node that has a snapshot of the same entry. All nodes make their snapshots at
+ * the same entries and with the same bytes, and each chunk is checked. A failed fetch is repeated after increasing
+ * pauses.
  */
 import type { StateMachine } from '../../kv/index.ts';
 import type { Explain } from '../../raft/contract/explain.ts';
@@ -20,11 +20,8 @@ import {
 import { QuorateError } from '../../wire/errors.ts';
 import type { PeerMessage, SnapshotManifest } from '../../wire/messages/peer-protocol.ts';
 import type { HostClock } from '../contract/host.ts';
-import { Backoff } from './backoff.ts';
-import { StateFromChunks } from './chunks.ts';
+import type { SnapshotInstaller } from './installer.ts';
 import { PartsUnderWay } from './parts.ts';
-import type { Restored } from './restore.ts';
-import type { StateOptions } from './chunks.ts';
 
 /**
  * How long this node reports that it needs a snapshot (`isBehind`) after the last call of `lacks`. While it needs
@@ -43,7 +40,7 @@ export interface FetcherOptions {
   readonly machine: Pick<StateMachine, 'appliedIndex'>;
   readonly clock: HostClock;
   readonly clusterId: string;
-  readonly state: StateOptions;
+  readonly installer: Pick<SnapshotInstaller, 'mayFetch' | 'begun' | 'failed'>;
   /** Returns how many bytes of disk space a fetched snapshot may use now. */
   readonly roomBytes: () => number;
   /** Returns the term that is stored on this node's disk. */
@@ -52,8 +49,7 @@ export interface FetcherOptions {
   readonly send: (peer: MemberId, message: PeerMessage) => void;
   /** Called when a transfer begins. `there` is the number of bytes already on disk from an earlier attempt. */
   readonly fetching: (manifest: SnapshotManifest, there: number) => void;
-  readonly installed: (restored: Restored) => void;
-  readonly warn: (message: string) => void;
+  readonly fetched: (manifest: SnapshotManifest) => void;
   readonly failed: (error: unknown) => void;
   readonly explain?: Explain | undefined;
 }
@@ -63,10 +59,10 @@ type Phase =
   | { readonly type: 'asked'; readonly from: MemberId; readonly least: LogIndex }
   | Opening
   | Receiving
-  | { readonly type: 'installing'; readonly manifest: SnapshotManifest }
+  | { readonly type: 'complete'; readonly manifest: SnapshotManifest }
   | { readonly type: 'halted' };
 
-/** The phase of a fetch in which the chunks that an earlier attempt left on disk are checked and loaded. */
+/** The phase of a fetch in which the chunks that an earlier attempt left on disk are checked. */
 interface Opening {
   readonly type: 'opening';
   readonly from: MemberId;
@@ -81,7 +77,6 @@ interface Receiving {
   readonly id: string;
   readonly manifest: SnapshotManifest;
   readonly incoming: IncomingSnapshot;
-  readonly state: StateFromChunks;
   readonly parts: PartsUnderWay;
   writing: boolean;
 }
@@ -90,19 +85,12 @@ const IDLE: Phase = { type: 'idle' };
 
 export class SnapshotFetcher {
   readonly #options: FetcherOptions;
-  readonly #backoff: Backoff;
   #phase: Phase = IDLE;
   #heardAt: Millis = 0;
   #toldAt: Millis = Number.NEGATIVE_INFINITY;
-  /**
-   * The id of the last fetched snapshot that turned out to be damaged. This node never asks to resume that download,
-   * because the sender would then offer the damaged snapshot again instead of a newer one.
-   */
-  #bad: string | null = null;
 
   constructor(options: FetcherOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(options.clock);
   }
 
   /** Whether this node needs a snapshot to catch up. */
@@ -110,21 +98,16 @@ export class SnapshotFetcher {
     return this.#options.clock.now() - this.#toldAt < TOLD_MS;
   }
 
-  /** True once a peer has offered a snapshot and this node is receiving or installing it. */
-  get hasBegun(): boolean {
-    return ['opening', 'receiving', 'installing'].includes(this.#phase.type);
-  }
-
   /**
    * Asks `leader` for a snapshot, unless a fetch is making progress. Called repeatedly while this node lacks entries.
    * `least` is the index that the snapshot must contain; 0 accepts any snapshot.
    */
   lacks(leader: MemberId, least: LogIndex = 0): void {
-    const { clock, store, send, explain } = this.#options;
+    const { clock, installer, send, explain } = this.#options;
     const phase = this.#phase;
     const now = clock.now();
     this.#toldAt = now;
-    if (phase.type === 'opening' || phase.type === 'installing' || phase.type === 'halted') return;
+    if (phase.type === 'opening' || phase.type === 'complete' || phase.type === 'halted') return;
     // A fully received snapshot is installed only once this node has persisted the snapshot's term. Check again now.
     if (phase.type === 'receiving') this.#advance(phase);
     // Do not request the snapshot again while a chunk is being written: the delay is then caused by this node's disk.
@@ -133,31 +116,19 @@ export class SnapshotFetcher {
     // Keep a transfer that is making progress even if its sender no longer leads: a snapshot contains only committed
     // entries.
     if (isFresh && (phase.type === 'receiving' || (phase.type === 'asked' && phase.from === leader))) return;
-    if (!this.#backoff.isOver) return;
-    this.#leave({ type: 'asked', from: leader, least });
+    if (!installer.mayFetch) return;
+    this.#phase = { type: 'asked', from: leader, least };
     this.#heardAt = now;
-    const begun = store.unfinished.filter((id) => id !== this.#bad);
     explain?.(
       { about: 'snapshots', peer: leader },
       'requesting a snapshot: the peer has compacted the log entries that this node needs',
     );
-    send(leader, { type: 'snapshotWanted', begun, least });
+    send(leader, { type: 'snapshotWanted', begun: installer.begun, least });
   }
 
   /** Nothing is requested, written or installed after this call. */
   halt(): void {
-    this.#leave({ type: 'halted' });
-  }
-
-  /** Abandons the current fetch, because it is not needed or another sender is used. */
-  giveUp(): void {
-    if (this.#phase.type !== 'halted') this.#leave(IDLE);
-  }
-
-  /** Switches to the phase `next`, and releases the partly restored state of a transfer in progress. */
-  #leave(next: Phase): void {
-    if (this.#phase.type === 'receiving') this.#phase.state.abandon();
-    this.#phase = next;
+    this.#phase = { type: 'halted' };
   }
 
   /**
@@ -166,7 +137,7 @@ export class SnapshotFetcher {
    */
   turn(): void {
     const phase = this.#phase;
-    if (phase.type === 'receiving' && this.#has(phase.manifest.id)) this.#leave(IDLE);
+    if (phase.type === 'receiving' && this.#has(phase.manifest.id)) this.#phase = IDLE;
     if (this.#phase.type !== 'idle' && this.#phase.type !== 'asked') return;
     const { store, failed } = this.#options;
     for (const id of store.unfinished) if (this.#has(id)) store.discard(id).catch(failed);
@@ -179,7 +150,7 @@ export class SnapshotFetcher {
 
   peerDown(peer: MemberId): void {
     const phase = this.#phase;
-    if ('from' in phase && phase.from === peer) this.#leave(IDLE);
+    if ('from' in phase && phase.from === peer) this.#phase = IDLE;
   }
 
   offered(peer: MemberId, manifest: SnapshotManifest | null): void {
@@ -206,17 +177,13 @@ export class SnapshotFetcher {
     const { store, clock, fetching } = this.#options;
     const { from, id, manifest } = opening;
     const incoming = await store.receive(manifest);
-    const state = new StateFromChunks(manifest, this.#options.state);
-    try {
-      await this.#recall(opening, incoming, state);
-    } catch (error) {
-      state.abandon();
-      throw error;
-    }
-    if (this.#phase !== opening) return state.abandon();
+    // Skip the chunks that an earlier attempt left on disk.
+    while (this.#phase === opening && (await incoming.recall()) !== null);
+    if (this.#phase !== opening) return;
+    this.#claimRoom(this.#bytesLeft(incoming));
     fetching(manifest, manifest.bytes - this.#bytesLeft(incoming));
     const parts = new PartsUnderWay(manifest, store.chunkBytes, incoming.next);
-    this.#phase = { type: 'receiving', from, id, manifest, incoming, state, parts, writing: false };
+    this.#phase = { type: 'receiving', from, id, manifest, incoming, parts, writing: false };
     this.#heardAt = clock.now();
     this.#advance(this.#phase);
   }
@@ -225,21 +192,13 @@ export class SnapshotFetcher {
     return Math.max(0, manifest.bytes - next * this.#options.store.chunkBytes);
   }
 
-  /** Loads the chunks that an earlier attempt left on disk into `state`, and checks that the rest fits on the disk. */
-  async #recall(during: Opening, incoming: IncomingSnapshot, state: StateFromChunks): Promise<void> {
-    for (;;) {
-      const chunk = await incoming.recall();
-      if (this.#phase !== during) return;
-      if (chunk === null) break;
-      state.add(chunk);
-    }
-    this.#claimRoom(this.#bytesLeft(incoming));
-  }
-
   part(peer: MemberId, id: string, part: number, bytes: Uint8Array | null): void {
     const phase = this.#phase;
     if (phase.type !== 'receiving' || phase.from !== peer || phase.id !== id) return;
-    if (bytes === null) return this.#leave(IDLE);
+    if (bytes === null) {
+      this.#phase = IDLE;
+      return;
+    }
     const now = this.#options.clock.now();
     if (!phase.parts.arrived(part, bytes, now)) return;
     this.#heardAt = now;
@@ -280,8 +239,6 @@ export class SnapshotFetcher {
       if (error === null) this.#advance(phase);
       else this.#broken(phase, error);
     });
-    // Restore the chunk's rows into the state while the disk write is in progress.
-    if (this.#phase === phase) phase.state.add(chunk);
   }
 
   /** Throws NO_SPACE unless the disk has room for `bytes` more bytes of the snapshot. */
@@ -291,46 +248,30 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Verifies and installs the received snapshot. Does nothing until the term on this node's disk has reached the
-   * snapshot's term. Otherwise the node could restart in an older term and accept a leader whose log lacks the
-   * snapshot's entries.
+   * Hands over the received snapshot. Does nothing until the term on this node's disk has reached the snapshot's term.
+   * Otherwise the node could restart in an older term and accept a leader whose log lacks the snapshot's entries.
    */
-  #finish({ manifest, incoming, state }: Receiving): void {
+  #finish({ manifest }: Receiving): void {
+    const { clock, fetched } = this.#options;
     if (this.#options.durableTerm() < manifest.term) return;
-    const machine = state.finish();
-    const installing: Phase = { type: 'installing', manifest };
-    this.#phase = installing;
-    this.#install(installing, incoming, machine).catch((error: unknown) => this.#broken(installing, error));
-  }
-
-  async #install(during: Phase, incoming: IncomingSnapshot, machine: StateMachine): Promise<void> {
-    try {
-      await incoming.finish();
-    } catch (error) {
-      machine.close();
-      throw error;
-    }
-    const { id, last } = incoming.manifest;
-    if (this.#phase === during && !this.#has(id)) return this.#options.installed({ machine, last });
-    machine.close();
-    if (this.#phase === during) this.#phase = IDLE;
+    const complete: Phase = { type: 'complete', manifest };
+    this.#phase = complete;
+    // `fetched` halts the core, so it must not be called from within a turn of the core's event loop.
+    clock.schedule(0, () => {
+      if (this.#phase !== complete) return;
+      if (this.#has(manifest.id)) this.#phase = IDLE;
+      else fetched(manifest);
+    });
   }
 
   /**
    * Handles a failed fetch. Damaged data and a full disk are retried after a backoff; any other error stops the node.
    */
-  #broken(during: Exclude<Phase, { type: 'idle' | 'asked' | 'halted' }>, error: unknown): void {
+  #broken(during: Opening | Receiving, error: unknown): void {
     if (this.#phase !== during) return;
-    this.#leave(IDLE);
-    const { store, noRoom, warn, failed } = this.#options;
-    const code = QuorateError.is(error) ? error.code : null;
-    if (code !== 'CORRUPT' && code !== 'NO_SPACE') return failed(error);
-    if (code === 'CORRUPT') this.#bad = during.manifest.id;
-    if (code === 'NO_SPACE') {
-      store.discard(during.manifest.id).catch(failed);
-      noRoom();
-    }
-    const why = error instanceof Error ? error.message : '';
-    warn(`snapshot ${during.manifest.id} could not be installed: ${why}; ${this.#backoff.failed()}`);
+    this.#phase = IDLE;
+    const { installer, noRoom, failed } = this.#options;
+    installer.failed(during.manifest, error).catch(failed);
+    if (QuorateError.is(error) && error.code === 'NO_SPACE') noRoom();
   }
 }

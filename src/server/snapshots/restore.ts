@@ -39,7 +39,7 @@ export async function restoreState(
   for (const manifest of store.manifests) {
     if (manifest.last.index < logBase) break;
     try {
-      return { machine: await readState(store, manifest, options), last: manifest.last };
+      return await readState(manifest, options, (place) => store.read(manifest.id, place));
     } catch (error) {
       if (!QuorateError.is(error) || error.code !== 'CORRUPT') throw error;
       warn(`${error.message}; an older one is used`);
@@ -60,19 +60,20 @@ export async function restoreState(
   );
 }
 
-async function readState(
-  store: SnapshotStore,
+/** Builds the state of a snapshot from the chunks that `read` returns, in order. Rejects with CORRUPT. */
+export async function readState(
   manifest: SnapshotManifest,
   options: StateOptions,
-): Promise<StateMachine> {
+  read: (place: number) => Promise<Uint8Array | null>,
+): Promise<Restored> {
   const state = new StateFromChunks(manifest, options);
   try {
     for (const place of manifest.chunks.keys()) {
-      const chunk = await store.read(manifest.id, place);
+      const chunk = await read(place);
       if (chunk === null) throw new QuorateError('CORRUPT', `the snapshot ${manifest.id} has lost its data`);
       state.add(chunk);
     }
-    return state.finish();
+    return { machine: state.finish(), last: manifest.last };
   } catch (error) {
     state.abandon();
     throw error;

@@ -12,10 +12,8 @@ import type { StageClock } from '../metrics/stage-clock.ts';
 import { type FetcherOptions, SnapshotFetcher } from './fetcher.ts';
 import { type Applied, type LogSoFar, SnapshotMaker } from './maker.ts';
 import { type HeldSnapshot, SnapshotsOnDemand } from './on-demand.ts';
-import type { Restored } from './restore.ts';
 import { Retention } from './retention.ts';
 import { SnapshotSource } from './source.ts';
-import type { StateOptions } from './chunks.ts';
 
 export interface SnapshotsOptions {
   readonly store: SnapshotStore;
@@ -27,7 +25,7 @@ export interface SnapshotsOptions {
   readonly clusterId: string;
   readonly committedAtStart: LogIndex;
   readonly everyLogBytes: number;
-  readonly state: StateOptions;
+  readonly installer: FetcherOptions['installer'];
   readonly drawName: () => string;
   /** Returns how many bytes of disk a new snapshot may use, given that the node can delete `freesBytes` afterwards. */
   readonly roomFor: (freesBytes: number) => number;
@@ -48,8 +46,8 @@ export interface SnapshotsEffects {
   made(manifest: SnapshotManifest): void;
   compact(through: LogIndex): void;
   fetching(manifest: SnapshotManifest, there: number): void;
-  /** Called when a snapshot from a peer is durable and newer than this node's state. The core must restart from it. */
-  installed(restored: Restored): void;
+  /** Called when all chunks of a peer's snapshot are on disk. The core must be closed, and the snapshot installed. */
+  fetched(manifest: SnapshotManifest): void;
   warn(message: string): void;
   failed(error: unknown): void;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { PARTS_IN_CHUNK } from '../../../../src/server/snapshots/parts.ts';
-import { leaderAndNewcomer, type Pair } from './snapshot-nodes.ts';
+import { atLastChunk, leaderAndNewcomer, type Pair } from './snapshot-nodes.ts';
 import { nodeId } from '../../storage/log-calls.ts';
 import { CHUNK_BYTES } from '../../storage/memory-log.ts';
 
@@ -50,14 +50,14 @@ describe('a node that has halted', () => {
   });
 
   test('installs nothing, not even a snapshot that is being written', async () => {
-    const { nodes, away } = await leaderAndNewcomer();
+    const { nodes, leader, away } = await leaderAndNewcomer();
     away.lacks('n1');
-    const replace = away.disk.fileEngine.replace.bind(away.disk.fileEngine);
-    away.disk.fileEngine.replace = (name, content) => {
-      if (name.endsWith('.manifest')) away.snapshots.halt();
-      return replace(name, content);
-    };
-    await nodes.until(() => away.store.manifests.length > 0);
+    let hasHalted = false;
+    atLastChunk(away, leader.made[0], () => {
+      away.snapshots.halt();
+      hasHalted = true;
+    });
+    await nodes.until(() => hasHalted);
     await nodes.run(100);
     expect(away.installed).toEqual([]);
   });

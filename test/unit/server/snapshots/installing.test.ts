@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { Message } from '../../../../src/raft/contract/message.ts';
 import type { MemoryDisk } from '../../storage/memory-disk.ts';
@@ -17,6 +19,41 @@ test('a node that was far behind continues from the snapshot, and its clients ar
   expect(node.core.machine.digest()).toBe(leader.machine.digest());
   expect(node.core.raft.status()).toMatchObject({ base: { index: 20, term: 1 }, applied: 20 });
   expect([node.interruptions, node.failures, node.core.isBehind]).toEqual([1, [], false]);
+});
+
+test('a node has released its old state when it builds the fetched one', async () => {
+  setFlagsFromString('--expose-gc');
+  const collect: () => void = runInNewContext('gc');
+  const disk = instantDisk();
+  const behind = await nodeFarBehind(disk);
+  const { node } = behind;
+  const old = new WeakRef(node.core.machine);
+  const kept: boolean[] = [];
+  const replace = disk.fileEngine.replace.bind(disk.fileEngine);
+  disk.fileEngine.replace = (name, content) => {
+    if (!name.endsWith('.manifest')) return replace(name, content);
+    collect();
+    kept.push(old.deref() !== undefined);
+    return replace(name, content);
+  };
+  await tellUntil(behind, () => kept.length > 0);
+  expect(kept).toEqual([false]);
+});
+
+test('a fetched snapshot with a wrong digest leaves the node with its own snapshot, and is retried after a pause', async () => {
+  const behind = await nodeFarBehind();
+  const { node, leader } = behind;
+  await tellUntil(behind, () => node.life.core?.machine.appliedIndex === 20);
+  const [own, digest] = [node.directory.snapshots.manifests, leader.machine.digest()];
+  leader.write(20);
+  await node.until(() => leader.made.length === 2);
+  Object.assign(leader.store.manifests[0] ?? {}, { digest: 'f'.repeat(32) });
+  await tellUntil(behind, () => node.said.some((line) => line.endsWith('next attempt in 5 s')));
+  const failedAt = node.clock.now();
+  await tellUntil(behind, () => node.clock.now() > failedAt + 1_000);
+  expect(node.directory.snapshots.manifests).toEqual(own);
+  expect(node.core.machine.digest()).toBe(digest);
+  expect([node.interruptions, node.failures, node.losses]).toEqual([2, [], []]);
 });
 
 test('a node that has installed a snapshot is not ready before it knows the current commit index of the leader', async () => {

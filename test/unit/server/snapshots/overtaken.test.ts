@@ -1,7 +1,7 @@
 /** A node fetches a snapshot while another leader sends it the same entries through the log. */
 import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../storage/log-calls.ts';
-import { leaderAndNewcomer } from './snapshot-nodes.ts';
+import { atLastChunk, leaderAndNewcomer } from './snapshot-nodes.ts';
 
 const N1 = nodeId('n1');
 
@@ -28,12 +28,7 @@ describe('a partly fetched snapshot', () => {
 
 test('a snapshot is not installed if its entries arrive through the log while its last bytes are written', async () => {
   const { nodes, leader, away } = await leaderAndNewcomer();
-  const replace = away.disk.fileEngine.replace.bind(away.disk.fileEngine);
-  away.disk.fileEngine.replace = (name, content) => {
-    if (name.endsWith('.manifest') && away.machine.appliedIndex === 0)
-      away.write(leader.machine.appliedIndex + 1);
-    return replace(name, content);
-  };
+  atLastChunk(away, leader.made[0], () => away.write(leader.machine.appliedIndex + 1));
   away.lacks('n1');
   await nodes.until(() => away.store.manifests.length > 0);
   await nodes.run(100);

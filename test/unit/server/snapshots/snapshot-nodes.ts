@@ -3,6 +3,7 @@ import { expect } from 'vitest';
 import { ALL_IN_MEMORY, type StateMachine, type StateMemory } from '../../../../src/kv/index.ts';
 import { BackgroundPace, HELPING, MAKING } from '../../../../src/server/contract/background-pace.ts';
 import type { HostClock } from '../../../../src/server/contract/host.ts';
+import { SnapshotInstaller } from '../../../../src/server/snapshots/installer.ts';
 import type { Restored } from '../../../../src/server/snapshots/restore.ts';
 import { StageClock } from '../../../../src/server/metrics/stage-clock.ts';
 import { Snapshots } from '../../../../src/server/snapshots/snapshots.ts';
@@ -66,7 +67,7 @@ export class SnapshotNode {
   readonly disk: MemoryDisk;
   readonly store: SnapshotFiles;
   readonly data = new Store();
-  readonly snapshots: Snapshots;
+  snapshots: Snapshots;
   readonly makingPace: BackgroundPace;
   readonly made: SnapshotManifest[] = [];
   readonly installed: Restored[] = [];
@@ -106,35 +107,50 @@ export class SnapshotNode {
     };
     this.makingPace = new BackgroundPace(MAKING, hostClock, () => 0);
     let drawn = 0;
-    this.snapshots = new Snapshots(
-      {
-        store: this.store,
-        machine: this.machine,
-        clock: hostClock,
-        pace: new BackgroundPace(HELPING, hostClock, () => 0),
-        makingPace: this.makingPace,
-        stages: new StageClock(() => 0),
-        clusterId: CLUSTER_ID,
-        committedAtStart: 0,
-        everyLogBytes,
-        state: { sessionLimits: undefined, newMemory: () => memoryIn(this.memories) },
-        roomFor: () => this.roomBytes,
-        isShort: () => this.isShort,
-        durableTerm: () => this.durableTerm,
-        isInDoubt: () => this.isInDoubt,
-        agreedIndex: () => this.agreedIndex,
-        drawName: () => `${id.charCodeAt(1).toString(16)}${String((drawn += 1)).padStart(6, '0')}`,
-      },
-      {
-        send,
-        made: (manifest) => void this.made.push(manifest),
-        compact: (through) => void this.compacted.push(through),
-        fetching: (_manifest, there) => void this.found.push(there),
-        installed: (restored) => void this.installed.push(restored),
-        warn: (message) => void this.said.push(message),
-        failed: (error) => void this.failures.push(error),
-      },
-    );
+    const installer = new SnapshotInstaller({
+      store: this.store,
+      clock,
+      state: { sessionLimits: undefined, newMemory: () => memoryIn(this.memories) },
+      warn: (message) => void this.said.push(message),
+    });
+    // As `CoreLifecycle` does, this halts the snapshots for an installation, and opens them again if it fails.
+    const install = async (manifest: SnapshotManifest): Promise<void> => {
+      this.snapshots.halt();
+      const restored = await installer.install(manifest);
+      if (restored === null) this.snapshots = open();
+      else this.installed.push(restored);
+    };
+    const open = (): Snapshots =>
+      new Snapshots(
+        {
+          store: this.store,
+          machine: this.machine,
+          clock: hostClock,
+          pace: new BackgroundPace(HELPING, hostClock, () => 0),
+          makingPace: this.makingPace,
+          stages: new StageClock(() => 0),
+          clusterId: CLUSTER_ID,
+          committedAtStart: 0,
+          everyLogBytes,
+          installer,
+          roomFor: () => this.roomBytes,
+          isShort: () => this.isShort,
+          durableTerm: () => this.durableTerm,
+          isInDoubt: () => this.isInDoubt,
+          agreedIndex: () => this.agreedIndex,
+          drawName: () => `${id.charCodeAt(1).toString(16)}${String((drawn += 1)).padStart(6, '0')}`,
+        },
+        {
+          send,
+          made: (manifest) => void this.made.push(manifest),
+          compact: (through) => void this.compacted.push(through),
+          fetching: (_manifest, there) => void this.found.push(there),
+          fetched: (manifest) => void install(manifest).catch((error: unknown) => this.failures.push(error)),
+          warn: (message) => void this.said.push(message),
+          failed: (error) => void this.failures.push(error),
+        },
+      );
+    this.snapshots = open();
   }
 
   get machine(): StateMachine {
@@ -174,6 +190,19 @@ export function memoryIn(open: Set<StateMemory>): StateMemory {
   const memory = { ...ALL_IN_MEMORY, beyond: { budgetBytes: Number.POSITIVE_INFINITY, cold } };
   open.add(memory);
   return memory;
+}
+
+/** Calls `then` while the node writes the last chunk of the snapshot. */
+export function atLastChunk(
+  { disk }: SnapshotNode,
+  manifest: SnapshotManifest | undefined,
+  then: () => void,
+): void {
+  const overwrite = disk.fileEngine.overwrite.bind(disk.fileEngine);
+  disk.fileEngine.overwrite = (name, offset, content, done) => {
+    if (name === `snapshots/${manifest?.id}` && offset + content.length === manifest?.bytes) then();
+    overwrite(name, offset, content, done);
+  };
 }
 
 export function instantDisk(): MemoryDisk {
