@@ -1,14 +1,17 @@
 /**
- * Computes an upper bound of a cache's age, using only this program's clock. It repeats these steps:
+ * Computes an upper bound of a cache's age, using only this program's clocks. It repeats these steps:
  *
  * 1. Note the time T, and get the store's current revision R with a linearizable read.
  * 2. Wait until the cache has reached R. It then contains every write that was acknowledged before T.
  * 3. Measure the cache's age from T, and start over after a pause.
  */
 import type { Calls } from '../requests/calls.ts';
+import type { Instant } from '../requests/platform.ts';
+
+export const NEVER: Instant = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
 
 interface Question {
-  readonly askedAt: number;
+  readonly askedAt: Instant;
   readonly revision: number;
 }
 
@@ -16,7 +19,7 @@ export class Freshness {
   readonly #calls: Calls;
   readonly #key: Uint8Array;
   readonly #everyMs: number;
-  #completeAt = Number.NEGATIVE_INFINITY;
+  #completeAt = NEVER;
   #open: Question | null = null;
   #revision = 0;
   #cancelTimer: () => void = () => {};
@@ -31,7 +34,9 @@ export class Freshness {
 
   /** An upper bound of the cached copy's age in milliseconds; Infinity until the initial load is complete. */
   get ageMs(): number {
-    return this.#calls.driver.now() - this.#completeAt;
+    // The monotonic clock stands still while the machine sleeps, and the time of day can be set back.
+    const [monotonicMs, wallMs] = this.#calls.driver.instant();
+    return Math.max(monotonicMs - this.#completeAt[0], wallMs - this.#completeAt[1]);
   }
 
   /** Records that the cached copy is up to date through `revision`. */
@@ -44,8 +49,8 @@ export class Freshness {
   }
 
   /** Records that the cache was reloaded from a snapshot that contains every write acknowledged before `askedAt`. */
-  readAnew(askedAt: number): void {
-    this.#completeAt = Math.max(this.#completeAt, askedAt);
+  readAnew(askedAt: Instant): void {
+    if (askedAt[0] > this.#completeAt[0]) this.#completeAt = askedAt;
   }
 
   close(): void {
@@ -54,7 +59,7 @@ export class Freshness {
   }
 
   async #ask(): Promise<void> {
-    const askedAt = this.#calls.driver.now();
+    const askedAt = this.#calls.driver.instant();
     try {
       const revision = await this.#calls.present(this.#key, this.#calls.limits({}));
       this.#open = { askedAt, revision };

@@ -10,7 +10,7 @@ import type { CallOptions } from '../arguments/options.ts';
 import type { Range } from '../arguments/ranges.ts';
 import type { View } from '../arguments/view.ts';
 import { Condition } from './condition.ts';
-import { Freshness } from './freshness.ts';
+import { Freshness, NEVER } from './freshness.ts';
 import type { WatchBatch } from './watch-options.ts';
 import { Watch } from './watch.ts';
 
@@ -43,8 +43,8 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   #entries: Map<string, Entry<Out>> | null = null;
   /** The entries of the snapshot that is being loaded. They replace `#entries` when the last page has arrived. */
   #coming = new Map<string, Entry<Out>>();
-  /** When the latest snapshot was requested, in monotonic milliseconds. */
-  #askedAt = 0;
+  /** When the latest snapshot was requested. */
+  #askedAt = NEVER;
   /** The entries sorted by key. Computed on demand, and reset to null by each change. */
   #ordered: readonly Entry<Out>[] | null = null;
   #revision = 0;
@@ -194,7 +194,7 @@ export class NearCache<Out = Uint8Array> implements AsyncDisposable {
   async #follow(fillMs: number | undefined): Promise<void> {
     while (this.#end === null) {
       this.#coming = new Map();
-      this.#askedAt = this.#calls.driver.now();
+      this.#askedAt = this.#calls.driver.instant();
       this.#watch = new Watch(this.#calls, this.#view, this.#range, {
         from: 'snapshot',
         progress: this.#confirmMs,

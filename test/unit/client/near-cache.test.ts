@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 
+import { connectOn } from '../../../src/client/connect.ts';
 import { connect, json, type Db } from '../../../src/client/index.ts';
+import { nodePlatform } from '../../support/scenarios/node-platform.ts';
 import { StoreNode } from './store-node.ts';
 import { ignoreStalls } from '../../support/ignore-stalls.ts';
 
@@ -64,6 +66,18 @@ test('the age of a cache counts from when its freshness check was sent, not from
     expect(performance.now() - cache.ageMs).toBeLessThan(writtenAt);
     expect(cache.get('a')).toBeUndefined();
   });
+});
+
+test('the time that the machine sleeps counts towards the age of a cache, and a clock that is set back does not', async () => {
+  await using store = await StoreNode.start();
+  let aheadMs = 0;
+  const platform = { ...nodePlatform, wallNow: () => Date.now() + aheadMs };
+  await using db = await connectOn(platform, store.node.url, {});
+  await using cache = await db.cache({ prefix: '' });
+  aheadMs = 600_000;
+  expect(cache.ageMs).toBeGreaterThanOrEqual(600_000);
+  aheadMs = -600_000;
+  expect(cache.ageMs).toBeGreaterThan(0);
 });
 
 test('waiting for a revision that does not arrive ends with the timeout or the signal', async () => {
