@@ -116,7 +116,14 @@ async function snapshot({ snapshots }, index, term) {
     });
   }
   const last = { index, term: 1 };
-  const more = { clusterTimeMs: 1, revision: index, floor: 0, digest: 'd'.repeat(32) };
+  const more = {
+    membershipIndex: 0,
+    terms: [],
+    clusterTimeMs: 1,
+    revision: index,
+    floor: 0,
+    digest: 'd'.repeat(32),
+  };
   await writer.finish({ clusterId: 'c'.repeat(32), last, term: 1, membership, ...more });
 }
 

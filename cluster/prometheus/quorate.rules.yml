@@ -29,6 +29,14 @@ groups:
           summary: "{{ $labels.job }} refuses writes: the disks or the memory of a majority are full"
           runbook: docs/operations.md#writes-are-refused
 
+      - alert: QuorateHistoryForked
+        expr: max by (job) (quorate_forks) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has two histories: an older copy of a data directory was put back"
+          runbook: docs/operations.md#the-history-has-forked
+
       - alert: QuorateStatesDiffer
         expr: |
           quorate_integrity_undecided == 1

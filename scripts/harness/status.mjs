@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @typedef {object} Status
  * @property {string} id
  * @property {string | null} level the feature level of the cluster
- * @property {'starting' | 'recovering' | 'serving' | 'stopping'} phase
+ * @property {'starting' | 'recovering' | 'forked' | 'serving' | 'stopping'} phase
  * @property {string} waitingFor
  * @property {boolean} awaitsInit
  * @property {'follower' | 'preCandidate' | 'candidate' | 'leader'} role
@@ -31,6 +31,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @property {readonly { id: string, peer: string, linked: boolean }[]} members
  * @property {readonly string[]} settingsDiffer
  * @property {readonly string[]} contested
+ * @property {readonly { peer: string, index: number, stopped: string | null, message: string }[]} forks
  * @property {number} uptimeMs of its process
  * @property {number | null} backupMsAgo
  */

@@ -16,7 +16,7 @@ import type { Message } from './contract/message.ts';
 import { onPull } from './elections/serve-pull.ts';
 import { becomeFollower } from './elections/transitions.ts';
 import type { MemberId, Millis } from './contract/types.ts';
-import { isWellFormed } from './well-formed.ts';
+import { contradictsCommitted, isWellFormed } from './well-formed.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { readonly type: T }>;
 
@@ -88,6 +88,10 @@ export function deliver(core: Core, message: Message, now: Millis): void {
     return;
   }
   if (message.term < core.term) return answerOlder(core, message);
+  if (contradictsCommitted(core, message)) {
+    core.malformed += 1;
+    return;
+  }
   if (message.term > core.term && !admitNewer(core, message, now)) return;
   const handlers = HANDLERS[core.role.kind];
   switch (message.type) {

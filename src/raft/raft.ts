@@ -1,4 +1,4 @@
-import type { Membership } from './contract/membership.ts';
+import type { MembershipAt } from './contract/membership.ts';
 import { noticeAbsence } from './elections/absence.ts';
 import { takeApply, onApplyFetched } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
@@ -36,7 +36,7 @@ import {
   remember,
 } from './laws/transition-laws.ts';
 import { newFollower } from './elections/transitions.ts';
-import type { LogIndex, Millis, WriteSeq } from './contract/types.ts';
+import type { LogIndex, LogOutline, Millis, TermRun, WriteSeq } from './contract/types.ts';
 import { WriteQueue } from './log/write-queue.ts';
 
 /**
@@ -133,8 +133,31 @@ export class Raft {
   }
 
   /** Returns the membership that was in effect at `index`. The entry at `index` must already be applied. */
-  membershipAt(index: LogIndex): Membership {
+  membershipAt(index: LogIndex): MembershipAt {
     return this.#core.log.membershipAt(index);
+  }
+
+  /** Returns the newest term runs of the entries up to `index`, which a snapshot of these entries must store. */
+  termsThrough(index: LogIndex): readonly TermRun[] {
+    return this.#core.log.termsThrough(index);
+  }
+
+  /** The run of the log's last entry. It is the same object for as long as the terms of the outline stay the same. */
+  get lastRun(): TermRun {
+    return this.#core.log.lastRun;
+  }
+
+  outline(now: Millis): LogOutline {
+    const { term, log, committed, role, leader, leaderHeardAt, options } = this.#core;
+    const heardAt = role.kind === 'leader' ? this.quorumHeardAt(now) : leaderHeardAt;
+    return {
+      term,
+      terms: log.termsThrough(log.lastIndex),
+      lastIndex: log.lastIndex,
+      committed,
+      membershipIndex: log.membershipAt(committed).index,
+      hasLeader: leader !== null && now - heardAt < options.electionTimeoutMaxMs,
+    };
   }
 
   status(): RaftStatus {

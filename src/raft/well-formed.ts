@@ -1,5 +1,6 @@
 import type { Append, Message, PullReply } from './contract/message.ts';
-import type { MemberId } from './contract/types.ts';
+import type { MemberId, Position } from './contract/types.ts';
+import type { Core } from './state/core.ts';
 
 /** Whether the message is consistent with the protocol. Never throws. The caller drops and counts invalid messages. */
 export function isWellFormed(message: Message, self: MemberId): boolean {
@@ -16,4 +17,17 @@ function entriesFollow(message: Append | PullReply): boolean {
     ({ index, term } = entry);
   }
   return term <= message.term;
+}
+
+/**
+ * Whether the sender has another entry where this node has a committed one. The caller drops the message, because its
+ * later entries continue another history. A leader of this or a later term has such an entry only if voters have lost
+ * data (Leader Completeness, Raft §5.4.3).
+ */
+export function contradictsCommitted({ log, committed }: Core, message: Message): boolean {
+  const differs = ({ index, term }: Position): boolean =>
+    index <= committed && (log.termAt(index) ?? term) !== term;
+  if (message.type === 'installSnapshot') return differs(message.base);
+  if (message.type !== 'append' && message.type !== 'pullReply') return false;
+  return differs(message.prev) || (message.prev.index < committed && message.entries.some(differs));
 }

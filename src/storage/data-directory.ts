@@ -19,7 +19,13 @@ import {
   inspectFolder,
   LOST_FOLDER,
 } from './directory/folder.ts';
-import { encodeIdentity, genesisOf, IDENTITY_FILE, type Identity } from './directory/identity.ts';
+import {
+  encodeIdentity,
+  type Forked,
+  genesisOf,
+  IDENTITY_FILE,
+  type Identity,
+} from './directory/identity.ts';
 import { makeIdentity, readIdentity } from './directory/identity-file.ts';
 import type { Disk, KeyValueEngine, LogStore, Place } from './contract/interfaces.ts';
 import { LOCAL_DISK } from './disk/local-disk.ts';
@@ -266,6 +272,11 @@ export class DataDirectory {
   async trust(snapshot: SnapshotManifest): Promise<void> {
     await this.#withDisk(() => this.#snapshots.keepOnly(new Set([snapshot.id])));
     await this.#save({ distrusted: null });
+  }
+
+  /** Records for good that this directory has another history than its cluster. The data stays as it is. */
+  async saveForked(forked: Forked): Promise<void> {
+    await this.#save({ forked });
   }
 
   async saveRemembered(remembered: RememberedWrites): Promise<void> {

@@ -1,6 +1,6 @@
 export { DataDirectory, type DataDirectoryOptions, openDataDirectory } from './data-directory.ts';
 export { firstBytes } from './contract/first-bytes.ts';
-export type { Identity } from './directory/identity.ts';
+export type { Forked, Identity } from './directory/identity.ts';
 export type {
   CheckPlace,
   Disk,

@@ -28,6 +28,17 @@ tests:
           - { labels: '{alertname="QuorateWritesRefused"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: a node stops because the history has forked, then it is emptied
+    interval: 1m
+    input_series:
+      - { series: 'quorate_forks{job="quorate",instance="n1"}', values: "0x5 1x10 0x20" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateHistoryForked"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
   - name: two processes run as one node, then one is stopped
     interval: 1m
     input_series:

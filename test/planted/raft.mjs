@@ -68,8 +68,8 @@ export const RAFT = [
     name: 'raft-compaction-forgets-base-term',
     harm: 'A compaction deletes the term of the last removed entry. A follower whose log ends exactly there is refused as if its log were different.',
     file: 'src/raft/log/term-runs.ts',
-    find: 'this.#runs.splice(0, this.#runAt(base) + 1, { from: base, term });',
-    replace: 'this.#runs.splice(0, this.#runAt(base) + 1, { from: base, term: 0 });',
+    find: 'this.#runs.splice(0, this.#runAt(base) + 1 - TERMS_KEPT);',
+    replace: 'this.#runs.splice(0, this.#runAt(base) + 1, { from: base, term: 0, id: 0 });',
     finder: { simulator: { watches: 'never', load: 'light' } },
   },
   {

@@ -154,7 +154,7 @@ export const SERVER = [
         file: 'src/server/cluster/write-counts.ts',
         find: `} else if (message.type === 'durableWrites') {
       this.#forgetful.add(peer);
-      this.#options.send(peer, { type: 'rememberedWrites', writes: remembered });`,
+      this.#correct(peer);`,
         replace: '',
       },
     ],

@@ -10,6 +10,8 @@ export function unhealthy(report: ClusterReport): string | null {
   if (conflict !== null) return `${conflict}\nhint: ${ONE_CLUSTER}`;
   const { leader } = report;
   const nodes = votersIn(report);
+  const [fork] = forksIn(statusesOf(report.nodes));
+  if (fork !== undefined) return `HISTORY_FORKED: ${fork.message}`;
   const down = downIn(nodes);
   if (leader === null) return leaderOutOfReach(report) ?? leaderless(down);
   const contested = contestedIn(nodes);
@@ -38,6 +40,13 @@ export function refusesWrites(report: ClusterReport): string | null {
     return statuses.some(refusesGrowth) ? lackOfSpace(statuses) : null;
   }
   return leaderOutOfReach(report) === null ? leaderless(downIn(votersIn(report))) : null;
+}
+
+/** Returns one alarm for each node that has stopped because of a fork. If none has yet, returns any one alarm. */
+export function forksIn(statuses: readonly Pick<KnownStatus, 'forks'>[]): KnownStatus['forks'] {
+  const all = statuses.flatMap(({ forks }) => forks);
+  const byNode = new Map(all.filter(({ stopped }) => stopped !== null).map((fork) => [fork.stopped, fork]));
+  return byNode.size > 0 ? [...byNode.values()] : all.slice(0, 1);
 }
 
 function downIn(nodes: readonly NodeReport[]): readonly string[] {

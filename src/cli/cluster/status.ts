@@ -36,6 +36,7 @@ const statusSchema = v.looseObject({
   heap: v.optional(v.nullable(v.looseObject({ survivedBytes: v.number(), limitBytes: v.number() })), null),
   refusesGrowth: v.optional(v.boolean(), false),
   contested: v.optional(v.array(v.string()), []),
+  forks: v.optional(v.array(v.looseObject({ stopped: v.nullable(v.string()), message: v.string() })), []),
   values: v.optional(v.looseObject({ memoryBytes: v.number(), coldBytes: v.number() }), {
     memoryBytes: 0,
     coldBytes: 0,

@@ -16,6 +16,10 @@ export const CAUSES = {
     level: 'critical',
     meaning: 'The nodes have different cluster ids, as after a restore beside an old node that still runs.',
   },
+  'history-forked': {
+    level: 'critical',
+    meaning: 'Nodes have different histories, because an older copy of a directory was put back.',
+  },
   'no-quorum': {
     level: 'critical',
     meaning: 'Fewer than a majority of the nodes are available, so there are no writes.',

@@ -64,6 +64,7 @@ export type Facts = Pick<
   | 'heap'
   | 'refusesGrowth'
   | 'contested'
+  | 'forks'
   | 'integrity'
 > &
   v.InferOutput<typeof factsSchema>;

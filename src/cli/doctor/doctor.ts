@@ -9,12 +9,13 @@ import { certificates } from './certificates.ts';
 import { accessRules, backups, exposure, machines, settings, versions } from './configuration.ts';
 import { links } from './links.ts';
 import { clocks, memory, space, speed } from './machines.ts';
-import { joining, missing, quorum, unfit, wrongStates } from './members.ts';
+import { forked, joining, missing, quorum, unfit, wrongStates } from './members.ts';
 import { type ClusterFacts, patientOf } from './cluster-facts.ts';
 import { crowds, fences } from './tables.ts';
 import { threshold } from './thresholds.ts';
 
 const CHECKS: readonly ((patient: ClusterFacts) => readonly Finding[])[] = [
+  forked,
   quorum,
   missing,
   unfit,

@@ -5,7 +5,7 @@ import type { ClusterFacts, Present } from './cluster-facts.ts';
 
 export function links(patient: ClusterFacts): readonly Finding[] {
   // Skip nodes that are still starting, because they have not connected to their peers yet.
-  const nodes = patient.present.filter(({ facts }) => facts.phase !== 'starting');
+  const nodes = patient.present.filter(({ facts }) => facts.phase !== 'starting' && facts.forks.length === 0);
   return nodes.flatMap((one, place) =>
     nodes.slice(place + 1).flatMap((other) => between(patient, one, other)),
   );

@@ -1,4 +1,5 @@
 /** Finds members that are missing or not working, and reports what that means for the quorum. */
+import { forksIn } from '../cluster/health.ts';
 import { NO_ANSWER } from '../cluster/status.ts';
 import type { Finding } from './causes.ts';
 import { DATA, onMachine, reachLine, renewLine, startLine } from './commands.ts';
@@ -38,7 +39,9 @@ export function quorum(patient: ClusterFacts): readonly Finding[] {
 
 /** Returns the command that is recommended to fix node `id`, or `quorate status` if no problem was found with it. */
 function remedyFor(patient: ClusterFacts, id: string | undefined): string {
-  const own = [...missing(patient), ...unfit(patient)].find(({ nodes }) => nodes[0] === id);
+  const own = [...forked(patient), ...missing(patient), ...unfit(patient)].find(
+    ({ nodes }) => nodes[0] === id,
+  );
   return own?.command ?? 'quorate status';
 }
 
@@ -121,6 +124,18 @@ function behind({ present }: ClusterFacts, { id, facts }: Present): readonly Fin
       command: 'quorate top',
     },
   ];
+}
+
+export function forked({ present }: ClusterFacts): readonly Finding[] {
+  return forksIn(present.map(({ facts }) => facts)).map(({ stopped, message }) => ({
+    cause: 'history-forked',
+    nodes: stopped === null ? [] : [stopped],
+    what: message,
+    command:
+      stopped === null
+        ? 'quorate status'
+        : onMachine(stopped, `quorate snapshot save ${stopped}.snapshot --data ${DATA}`),
+  }));
 }
 
 export function wrongStates({ present }: ClusterFacts): readonly Finding[] {

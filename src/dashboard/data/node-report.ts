@@ -24,6 +24,8 @@ export interface NodeReport {
   readonly shortOfMemory: readonly string[];
   readonly refusesGrowth: boolean;
   readonly contested: readonly string[];
+  /** The nodes that have another history than this one, and the log index from which they differ. */
+  readonly forks: readonly { readonly peer: string; readonly index: number }[];
   readonly settingsDiffer: readonly string[];
   /**
    * An error message if the nodes' state machines have diverged and no majority agrees on one state; otherwise empty.
@@ -76,6 +78,9 @@ export function readReport(json: unknown): NodeReport | null {
     shortOfMemory: textsOf(said['shortOfMemory']),
     refusesGrowth: said['refusesGrowth'] === true,
     contested: textsOf(said['contested']),
+    forks: listOf(said['forks'])
+      .map(fieldsOf)
+      .map((fork) => ({ peer: textOf(fork['peer']), index: numberOf(fork['index']) ?? 0 })),
     settingsDiffer: textsOf(said['settingsDiffer']),
     undecided: textOf(integrity['undecided']),
     damaged: textsOf(integrity['damaged']),

@@ -143,6 +143,7 @@ function troublesOf(member: Member, members: readonly Member[], leader: string |
     return [say('note', `is running (${proof}), but this browser cannot read its status.`)];
   }
   if (condition === 'unknown' || report === null) return [];
+  if (report.phase === 'forked') return [say('bad', `has stopped: ${report.waitingFor}.`)];
   return [
     ...lifeOf(member, report, leader).map((text) => say('warn', text)),
     ...linksOf(member, report, members).map((text) => say('warn', text)),
@@ -181,9 +182,13 @@ function linksOf({ id }: Member, report: NodeReport, members: readonly Member[])
   return [`is not connected to ${list(broken.map((other) => other.id))}: check the network between them.`];
 }
 
-function damageOf({ undecided, contested }: NodeReport): readonly string[] {
+function damageOf({ undecided, contested, forks }: NodeReport): readonly string[] {
   const twice = `sees two processes that run as ${list(contested)}: stop one of them.`;
-  return [...(undecided === '' ? [] : [`${undecided}.`]), ...(contested.length === 0 ? [] : [twice])];
+  return [
+    ...forks.map(({ peer, index }) => `has another history than ${peer} from log index ${index} on.`),
+    ...(undecided === '' ? [] : [`${undecided}.`]),
+    ...(contested.length === 0 ? [] : [twice]),
+  ];
 }
 
 /** The page warns about a certificate that expires within this time. */

@@ -1,5 +1,5 @@
 import type { Membership } from './membership.ts';
-import type { LogIndex, Term } from './types.ts';
+import type { LogIndex, Term, TermId, TermRun } from './types.ts';
 
 /** An entry that holds a command. Only the state machine interprets `data` (wire/log/envelope.ts), never the core. */
 export interface CommandEntry {
@@ -14,6 +14,7 @@ export interface NoopEntry {
   readonly kind: 'noop';
   readonly index: LogIndex;
   readonly term: Term;
+  readonly termId: TermId;
 }
 
 /**
@@ -28,3 +29,8 @@ export interface MembershipEntry {
 }
 
 export type Entry = CommandEntry | NoopEntry | MembershipEntry;
+
+/** Returns the run that begins with `entry`, which must be the first entry of its term. */
+export function runFrom(entry: Entry): TermRun {
+  return { from: entry.index, term: entry.term, id: entry.kind === 'noop' ? entry.termId : 0 };
+}

@@ -10,6 +10,7 @@ import type {
   Position,
   Ref,
   Term,
+  TermId,
   TermRun,
   WriteSeq,
 } from './types.ts';
@@ -206,7 +207,10 @@ export interface DurableState {
   readonly base: Position;
   /** The index and term of the last entry; equal to `base` if the log is empty. */
   readonly last: Position;
-  /** The terms of all entries in the log, run-length encoded in index order; empty for an empty log. */
+  /**
+   * The terms of all entries in the log, run-length encoded in index order. They may be preceded by the runs of
+   * compacted entries, up to the one that contains `base`.
+   */
   readonly terms: readonly TermRun[];
   /**
    * The memberships in the log, in index order. The first element is the membership that applied at `base`, the last
@@ -259,6 +263,11 @@ export interface RaftOptions {
   readonly tailBytesMax: number;
   /** Returns a uniformly distributed 32-bit unsigned integer. The caller seeds it. */
   readonly random: () => number;
+  /**
+   * The id of every term that this instance leads. The caller draws it at random for each instance.
+   * @default 0
+   */
+  readonly termId?: TermId;
   /**
    * Which invariants are checked after every step: the cheap ones, or all of them (tests and the simulator).
    * @default 'cheap'

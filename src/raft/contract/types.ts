@@ -48,8 +48,30 @@ export interface HardState {
   readonly votedFor: MemberId | null;
 }
 
+/**
+ * A random 32-bit number that a leader writes into the first entry of its term; 0 if it is unknown. Raft has one leader
+ * in a term only while voters keep their votes. Voters on older copies of their data can elect a second one, and then
+ * only this id tells the entries of the two leaders apart.
+ */
+export type TermId = number;
+
 /** A run of consecutive log entries with the same term. It starts at index `from` and ends before the next run. */
 export interface TermRun {
   readonly from: LogIndex;
   readonly term: Term;
+  readonly id: TermId;
+}
+
+/** Describes a log without its entries, so that two nodes can find out whether they have the same history. */
+export interface LogOutline {
+  /** The node's current term. */
+  readonly term: Term;
+  /** The newest runs of the log in index order, including runs of compacted entries. Never empty. */
+  readonly terms: readonly TermRun[];
+  readonly lastIndex: LogIndex;
+  readonly committed: LogIndex;
+  /** The log index of the newest committed membership; 0 for the one with which the cluster was founded. */
+  readonly membershipIndex: LogIndex;
+  /** Whether the node leads or follows, and has heard from its majority or its leader within an election timeout. */
+  readonly hasLeader: boolean;
 }

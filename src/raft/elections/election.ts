@@ -55,7 +55,8 @@ function reasonToCampaign(core: Core, isEarlyDue: boolean, isStartupAttempt: boo
  */
 function obstacleToCampaign(core: Core, now: Millis): string | null {
   const voter =
-    isVoter(core.log.membership, core.id) || isVoter(core.log.membershipAt(core.committed), core.id);
+    isVoter(core.log.membership, core.id) ||
+    isVoter(core.log.membershipAt(core.committed).membership, core.id);
   if (!voter) return 'this node is not a voter';
   const oldest = core.writes.oldestIssuedAt;
   if (oldest === null || now - oldest < core.options.electionTimeoutMaxMs) return null;

@@ -112,7 +112,7 @@ export function becomeLeader(core: Core, now: Millis): Leader {
   const ballotMs = distanceMs(core, core.role.voteDurableAt, now);
   invariant(durable.term === core.term && durable.votedFor === core.id, 'a leader has its own vote on disk');
   const noopIndex = core.log.lastIndex + 1;
-  core.log.append({ kind: 'noop', index: noopIndex, term: core.term });
+  core.log.append({ kind: 'noop', index: noopIndex, term: core.term, termId: core.options.termId ?? 0 });
   const role: Leader = {
     kind: 'leader',
     noopIndex,

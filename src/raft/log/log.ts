@@ -2,10 +2,10 @@ import { invariant } from '../contract/assert.ts';
 import type { Entry } from '../contract/entry.ts';
 import { EntryTail } from './entry-tail.ts';
 import type { DurableState } from '../contract/io.ts';
-import type { Membership } from '../contract/membership.ts';
+import type { Membership, MembershipAt } from '../contract/membership.ts';
 import { MembershipHistory } from './membership-history.ts';
 import { TermRuns } from './term-runs.ts';
-import type { LogIndex, Position, Term } from '../contract/types.ts';
+import type { LogIndex, Position, Term, TermRun } from '../contract/types.ts';
 
 /** Log changes that have not been handed to storage yet: truncate from `truncateFrom`, then append. */
 export interface Unwritten {
@@ -82,8 +82,16 @@ export class RaftLog {
     return this.#memberships.latestIndex;
   }
 
-  membershipAt(index: LogIndex): Membership {
+  membershipAt(index: LogIndex): MembershipAt {
     return this.#memberships.at(index);
+  }
+
+  get lastRun(): TermRun {
+    return this.#terms.last;
+  }
+
+  termsThrough(index: LogIndex): readonly TermRun[] {
+    return this.#terms.newest(index);
   }
 
   termAt(index: LogIndex): Term | null {
@@ -127,7 +135,7 @@ export class RaftLog {
 
   append(entry: Entry): void {
     invariant(entry.index === this.lastIndex + 1, 'the log has no gap');
-    this.#terms.append(entry.term);
+    this.#terms.append(entry);
     this.#tail.push(entry);
     if (entry.kind === 'membership') this.#memberships.push(entry);
   }
@@ -141,7 +149,7 @@ export class RaftLog {
     this.#truncateFrom = Math.min(index, this.#truncateFrom ?? index);
   }
 
-  /** Discards all entries up to and including index `base`, with their terms and outdated memberships. */
+  /** Discards all entries up to and including index `base`, with their outdated memberships. */
   compact(base: LogIndex): void {
     this.#terms.compact(base);
     this.#memberships.compact(base);

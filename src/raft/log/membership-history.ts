@@ -33,12 +33,12 @@ export class MembershipHistory {
   }
 
   /** Returns the newest membership that took effect at or before `index`. */
-  at(index: LogIndex): Membership {
+  at(index: LogIndex): MembershipAt {
     for (let i = this.#stack.length - 1; i >= 0; i -= 1) {
       const each = this.#stack[i];
-      if (each !== undefined && each.index <= index) return each.membership;
+      if (each !== undefined && each.index <= index) return each;
     }
-    return this.#latest;
+    return { index: this.latestIndex, membership: this.#latest };
   }
 
   push(next: MembershipAt): void {

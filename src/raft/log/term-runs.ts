@@ -1,49 +1,56 @@
 import { invariant } from '../contract/assert.ts';
+import { type Entry, runFrom } from '../contract/entry.ts';
 import type { LogIndex, Position, Term, TermRun } from '../contract/types.ts';
 
 /**
- * The terms of all log entries, run-length encoded, so that looking up a term never needs the disk. The first run
- * begins at the base, which is the last compacted entry. The terms of earlier entries are unknown.
+ * How many runs are kept beyond compaction, stored in a snapshot and shown to a peer. Two nodes cannot compare their
+ * histories if one of them has seen more leaders than this since they parted.
+ */
+export const TERMS_KEPT = 256;
+
+/**
+ * The terms of all log entries, run-length encoded, so that looking up a term never needs the disk. The log begins at
+ * the base, which is the last compacted entry. Runs before the base are kept only for `newest`.
  *
  *   index   0 1 2 3 4 5 6      runs  {from 0, term 0} {from 1, term 1} {from 4, term 3} {from 6, term 4}
  *   term    0 1 1 1 3 3 4
  *
- *   compacted up to 4          runs  {from 4, term 3} {from 6, term 4}
- *
- * Invariants: `from` and `term` both increase strictly, and there is at least one run. Lookups are binary searches.
+ * Invariants: `from` and `term` both increase strictly, and a run contains the base. Lookups are binary searches.
  * Only a term with a leader adds a run, so the list stays short even after years.
  */
 export class TermRuns {
   readonly #runs: TermRun[];
+  #baseIndex: LogIndex;
   #lastIndex: LogIndex;
 
-  /** `runs` are the term runs of the entries after `base`, up to `lastIndex`. */
+  /** `runs` are the term runs of the entries up to `lastIndex`. They must cover at least the entries after `base`. */
   constructor(base: Position, runs: readonly TermRun[], lastIndex: LogIndex) {
     const [first] = runs;
-    invariant(
-      (first === undefined) === (lastIndex === base.index),
-      'a log has runs exactly when it has entries',
-    );
-    invariant(first === undefined || first.from === base.index + 1, 'the first run follows the base');
-    // The first run starts at `base`, the last compacted entry. Merge it with `runs[0]` if both have the same term.
-    this.#runs = [{ from: base.index, term: base.term }, ...runs.slice(first?.term === base.term ? 1 : 0)];
-    let previous: TermRun = { from: base.index - 1, term: base.term - 1 };
+    invariant(first !== undefined || lastIndex === base.index, 'a log with entries has runs');
+    invariant(first === undefined || first.from <= base.index + 1, 'the first run reaches back to the base');
+    // If no run contains the base, add one. Merge it with `runs[0]` if both have the same term.
+    this.#runs =
+      first !== undefined && first.from <= base.index
+        ? [...runs]
+        : [{ from: base.index, term: base.term, id: 0 }, ...runs.slice(first?.term === base.term ? 1 : 0)];
+    let previous = { from: -1, term: -1 };
     for (const run of this.#runs) {
       invariant(run.from > previous.from && run.term > previous.term, 'term runs grow strictly');
       previous = run;
     }
     invariant(previous.from <= lastIndex, 'the last run is not empty');
+    this.#baseIndex = base.index;
     this.#lastIndex = lastIndex;
+    invariant(this.termAt(base.index) === base.term, 'the base has the term of its run');
   }
 
   /** The index and term of the last compacted entry. */
   get base(): Position {
-    const run = this.#at(0);
-    return { index: run.from, term: run.term };
+    return { index: this.#baseIndex, term: this.#at(this.#runAt(this.#baseIndex)).term };
   }
 
   get baseIndex(): LogIndex {
-    return this.#at(0).from;
+    return this.#baseIndex;
   }
 
   get lastIndex(): LogIndex {
@@ -51,12 +58,12 @@ export class TermRuns {
   }
 
   get lastTerm(): Term {
-    return this.#last.term;
+    return this.last.term;
   }
 
   /** Returns the term at `index`; null if `index` is before the last compacted entry or after the end of the log. */
   termAt(index: LogIndex): Term | null {
-    if (index > this.#lastIndex) return null;
+    if (index > this.#lastIndex || index < this.#baseIndex) return null;
     return this.#runs[this.#runAt(index)]?.term ?? null;
   }
 
@@ -66,17 +73,25 @@ export class TermRuns {
    */
   lastWithTermAtMost(index: LogIndex, term: Term): Position | null {
     const bounded = Math.min(index, this.#lastIndex);
+    if (bounded < this.#baseIndex) return null;
     const end = this.#runAt(bounded);
     const run = this.#runs[end];
     if (run !== undefined && run.term <= term) return { index: bounded, term: run.term };
     const at = lastWhere(this.#runs, end, (each) => each.term <= term);
-    return at < 0 ? null : { index: this.#at(at + 1).from - 1, term: this.#at(at).term };
+    const last = this.#at(at + 1).from - 1;
+    return last < this.#baseIndex ? null : { index: last, term: this.#at(at).term };
   }
 
-  append(term: Term): void {
-    invariant(term >= this.lastTerm, 'terms never fall along a log');
+  /** Returns the last `TERMS_KEPT` runs that begin at or before `index`, including runs of compacted entries. */
+  newest(index: LogIndex): readonly TermRun[] {
+    const end = this.#runAt(index) + 1;
+    return this.#runs.slice(Math.max(0, end - TERMS_KEPT), end);
+  }
+
+  append(entry: Entry): void {
+    invariant(entry.term >= this.lastTerm, 'terms never fall along a log');
     this.#lastIndex += 1;
-    if (term > this.lastTerm) this.#runs.push({ from: this.#lastIndex, term });
+    if (entry.term > this.lastTerm) this.#runs.push(runFrom(entry));
   }
 
   /** Discards the terms of all entries from `index` on. */
@@ -84,17 +99,18 @@ export class TermRuns {
     invariant(index > this.baseIndex, 'compacted entries are never truncated');
     if (index > this.#lastIndex) return;
     this.#lastIndex = index - 1;
-    while (this.#last.from >= index) this.#runs.pop();
+    while (this.last.from >= index) this.#runs.pop();
   }
 
-  /** Discards the terms of all entries before index `base`. */
+  /** Moves the base to index `base`, and discards the runs before it that exceed `TERMS_KEPT`. */
   compact(base: LogIndex): void {
-    const term = this.termAt(base);
-    invariant(term !== null, 'the new base is in the log');
-    this.#runs.splice(0, this.#runAt(base) + 1, { from: base, term });
+    invariant(this.termAt(base) !== null, 'the new base is in the log');
+    this.#baseIndex = base;
+    this.#runs.splice(0, this.#runAt(base) + 1 - TERMS_KEPT);
   }
 
-  get #last(): TermRun {
+  /** The run of the last entry. It is the same object until a run is added or removed. */
+  get last(): TermRun {
     return this.#at(this.#runs.length - 1);
   }
 
@@ -109,7 +125,7 @@ export class TermRuns {
    * checked first, because most calls ask about the end of the log.
    */
   #runAt(index: LogIndex): number {
-    if (index >= this.#last.from) return this.#runs.length - 1;
+    if (index >= this.last.from) return this.#runs.length - 1;
     return lastWhere(this.#runs, this.#runs.length - 1, (run) => run.from <= index);
   }
 }

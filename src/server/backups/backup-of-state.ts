@@ -23,6 +23,9 @@ export async function* backupOfState(
   const { clusterTimeMs, revision, history } = machine;
   const manifest = {
     ...origin,
+    // A restore begins a new history, so a backup needs nothing about earlier entries.
+    membershipIndex: origin.last.index,
+    terms: [],
     id: `${origin.last.index}-${randomBytes(4).toString('hex')}`,
     clusterTimeMs,
     revision,

@@ -114,6 +114,8 @@ async function fill(
     last,
     term,
     membership,
+    membershipIndex: last.index,
+    terms: [],
     clusterTimeMs,
     revision,
     floor,

@@ -41,7 +41,7 @@ export class AskedChanges {
       const { role, committed, mayReconfigure } = raft.status();
       const leads = role === 'leader';
       // A leader that removes itself steps down as soon as the change is committed.
-      if ((leads || hasBegun) && isFulfilled(wish, raft.membershipAt(committed))) return hasBegun;
+      if ((leads || hasBegun) && isFulfilled(wish, raft.membershipAt(committed).membership)) return hasBegun;
       if (hasBegun && !leads) throw interrupted(hasBegun);
       if (clock.now() >= deadline) throw late(hasBegun, timeoutMs);
       // On a follower, `begin` throws the error that names the leader.

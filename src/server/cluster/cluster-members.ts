@@ -241,7 +241,7 @@ export class ClusterMembers {
     // The core reports only the last membership of its log. An earlier one may have been committed without a report.
     const committed = raft?.status().committed ?? 0;
     const membership =
-      raft !== null && committed > told.index ? raft.membershipAt(committed) : told.membership;
+      raft !== null && committed > told.index ? raft.membershipAt(committed).membership : told.membership;
     const found = new Map<string, MemberFacts>();
     for (const id of [...membership.learners, ...membership.voters, ...membership.outgoing]) {
       const facts = { id: nameOf(id), member: id, peer: this.#whereIs(id), role: roleOf(id, membership) };

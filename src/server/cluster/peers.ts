@@ -1,14 +1,16 @@
 /** Manages this node's peers: the connections to them, the founding of the cluster, and the membership. */
 import type { MembersInForce } from '../../raft/contract/io.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
-import type { MemberId, Millis } from '../../raft/contract/types.ts';
-import type { Identity } from '../../storage/index.ts';
+import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { Forked, Identity } from '../../storage/index.ts';
 import { type LinkWarning, PeerLinks } from '../../transport/index.ts';
 import type { FrameSocket, PeerAddress } from '../../transport/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nameOf } from '../../wire/names/member-id.ts';
 import type { Genesis, PeerHello, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
 import { LEVELS, type VersionRange } from '../../wire/versions.ts';
+import { Forks } from './forks.ts';
 import { Founding } from './founding.ts';
 import type { HostClock, NodeDirectory, NodeHost } from '../contract/host.ts';
 import { explainAt } from '../contract/logger.ts';
@@ -31,12 +33,16 @@ export interface PeersEffects {
   /** Passes an event to the consensus core. */
   post(event: LoopEvent): void;
   core(): RunningCore | null;
+  /** Returns the Raft core, which also runs while `core` serves nothing; null while the log is not open. */
+  raft(): Raft | null;
   /** Called once, when the cluster's genesis record (cluster id and first voters) is durable on this node. */
   founded(genesis: Genesis): void;
   /** A cluster has accepted this node as a member. */
   admitted(genesis: Genesis, membership: MembershipAt): void;
   /** Called when the cluster has permanently removed this node's data directory from the membership, or replaced it. */
   replaced(why: string): void;
+  /** Called when this node must stop, because it has another history than its cluster. */
+  forked(forked: Forked): void;
   /** Returns the factor by which timeouts for silent peers are currently extended (1 to 3). */
   patience(): number;
   /** Called on a fatal error: this node can never join the cluster, or its disk has failed. */
@@ -54,10 +60,11 @@ interface PeersParts {
 export class Peers {
   readonly members: ClusterMembers;
   readonly founding: Founding;
-  /** The connected nodes with their client addresses. */
+  readonly forks: Forks;
+  /** The connected nodes with their client addresses, except for those that have another history. */
   readonly linked = new Map<MemberId, string>();
-  /** Maps the name of each connected node to its member id, which also identifies the node's data directory. */
-  readonly #ids = new Map<string, MemberId>();
+  /** Each connected node by its name: its member id, which identifies its data directory, and its client address. */
+  readonly #connected = new Map<string, { readonly peer: MemberId; readonly client: string }>();
   /** When each member last disconnected. A member without an entry counts as disconnected since `#startedAt`. */
   readonly #goneSince = new Map<MemberId, Millis>();
   /** Why the latest handshake with each node of `--peers` has failed. `init` reports it. */
@@ -65,6 +72,8 @@ export class Peers {
   readonly #supportedLevels: SupportedLevels;
   readonly #startedAt: Millis;
   readonly #clock: HostClock;
+  readonly #directory: Pick<NodeDirectory, 'identity'>;
+  /** The identity with which this object was made. */
   readonly #identity: Identity;
   readonly #recentEvents: RecentEvents;
   readonly #effects: PeersEffects;
@@ -74,6 +83,7 @@ export class Peers {
   constructor({ settings, directory, host, recentEvents, effects }: PeersParts) {
     this.#clock = host.clock;
     this.#startedAt = host.clock.now();
+    this.#directory = directory;
     this.#identity = directory.identity;
     this.#recentEvents = recentEvents;
     this.#effects = effects;
@@ -97,6 +107,17 @@ export class Peers {
         onWarning: (warning) => this.#warned(warning),
       },
     );
+    this.forks = new Forks({
+      self: settings.id,
+      forked: directory.identity.forked,
+      clock: host.clock,
+      raft: () => effects.raft(),
+      isMember: (name) => this.members.known?.members.has(name) === true,
+      send: (peer, message) => this.#links.send(nameOf(peer), message),
+      stop: (forked) => effects.forked(forked),
+      alarm: ({ peer, index, message }) =>
+        recentEvents.log.error({ code: 'HISTORY_FORKED', peer, index }, message),
+    });
     const drawn = Buffer.from(host.randomBytes(16)).toString('hex');
     this.founding = new Founding({
       self: options.self,
@@ -115,12 +136,14 @@ export class Peers {
       {
         clock: host.clock,
         everyMs: SEARCH_ELECTION_TIMEOUTS * settings.electionTimeoutMaxMs,
-        question: () => questionOf(settings, directory.identity, levels),
+        question: () => questionOf(settings, directory.identity, levels, this.forks.outline),
         peers: () => this.#withoutLeader(directory.identity.genesis !== null),
         missing: () =>
           (this.members.known?.peers ?? []).filter(({ id }) => id !== settings.id && !this.#links.isUp(id)),
         looked: () => {
           this.#tellMoves();
+          this.forks.look();
+          this.#links.flush();
           this.members.raiseLevel(this.#effects.core(), this.#supportedLevels);
         },
       },
@@ -129,6 +152,7 @@ export class Peers {
         replaced: (why) => effects.replaced(why),
         metMember: (peer) => this.#clusterExists(peer),
         waits: (why) => recentEvents.log.warn({}, why),
+        reported: (peer, report) => this.forks.met(peer, report),
         failed: (error) => effects.failed(error),
       },
     );
@@ -156,6 +180,7 @@ export class Peers {
     // A data directory that replaces a lost one must rejoin its cluster; it must not found a new one.
     if (replaces !== null) this.founding.clusterExists(nodeId);
     if (this.founding.awaitsInit) this.#recentEvents.log.info({}, this.founding.waitingFor);
+    this.forks.start();
     this.#search.start();
   }
 
@@ -169,6 +194,7 @@ export class Peers {
    * another data directory is a different member, and does not get the message.
    */
   send(peer: MemberId, message: PeerMessage): void {
+    this.forks.beforeSend(peer);
     if (this.linked.has(peer)) this.#links.send(nameOf(peer), message);
   }
 
@@ -198,38 +224,50 @@ export class Peers {
 
   #up(name: string, hello: PeerHello): void {
     const peer = memberId(name, hello.incarnation);
-    this.#ids.set(name, peer);
+    this.#connected.set(name, { peer, client: hello.client });
     this.#linkFailed(name, null);
     this.linked.set(peer, hello.client);
     this.#supportedLevels.linkUp(peer, hello.levelMax);
     this.#recentEvents.linkUp(name, hello.client);
+    this.forks.linkUp(peer);
     this.founding.linkUp(hello);
     this.#effects.post({ type: 'peerUp', peer, client: hello.client });
   }
 
   #down(name: string, reason: string): void {
-    const peer = this.#idOf(name);
-    this.#ids.delete(name);
-    this.linked.delete(peer);
+    const { peer } = this.#connectionTo(name);
+    this.#connected.delete(name);
+    const wasLinked = this.linked.delete(peer);
+    this.forks.linkDown(peer);
     this.#supportedLevels.linkDown(peer);
     this.#goneSince.set(peer, this.#clock.now());
     this.#recentEvents.log.info({ event: 'link-down', peer: name, reason }, 'link down');
     this.founding.linkDown(name);
-    this.#effects.post({ type: 'peerDown', peer, closed: reason === 'closed' });
+    if (wasLinked) this.#effects.post({ type: 'peerDown', peer, closed: reason === 'closed' });
   }
 
-  #idOf(name: string): MemberId {
-    const id = this.#ids.get(name);
-    if (id === undefined) throw new Error(`no link to ${name} is up`);
-    return id;
+  #connectionTo(name: string): { readonly peer: MemberId; readonly client: string } {
+    const connection = this.#connected.get(name);
+    if (connection === undefined) throw new Error(`no link to ${name} is up`);
+    return connection;
   }
 
   #heard(name: string, messages: readonly PeerMessage[]): void {
+    const { peer, client } = this.#connectionTo(name);
+    // For the rest of this node, a peer with another history is not connected.
+    if (this.forks.isForked(peer, messages)) {
+      if (this.linked.delete(peer)) this.#effects.post({ type: 'peerDown', peer, closed: false });
+      return this.#links.flush();
+    }
+    if (!this.linked.has(peer)) {
+      this.linked.set(peer, client);
+      this.#effects.post({ type: 'peerUp', peer, client });
+    }
     for (const message of messages) {
       this.founding.heard(name, message);
       if (message.type === 'placeWanted') this.members.passedOn(message, this.#effects.core());
     }
-    this.#effects.post({ type: 'peerMessages', peer: this.#idOf(name), messages });
+    this.#effects.post({ type: 'peerMessages', peer, messages });
   }
 
   /**
@@ -238,6 +276,9 @@ export class Peers {
    * new address. That request is forwarded later (`#tellMoves`), once this node has connected to the new address.
    */
   #asked(question: PlaceWanted): PeerMessage {
+    const isOwnCluster = question.clusterId === this.#directory.identity.genesis?.clusterId;
+    const aboutHistory = isOwnCluster ? this.forks.answer(question) : null;
+    if (aboutHistory !== null) return aboutHistory;
     const answer = this.members.answer(question, this.#effects.core(), this.#links);
     if (answer.type !== 'admitted' && question.memberSince === null) this.#passOn(question);
     if (this.members.greeted(question)) {
@@ -291,6 +332,7 @@ function questionOf(
   { clusterName, id, peers, peerListen }: NodeSettings,
   { incarnation, genesis, memberSince, replaces }: Identity,
   { min: levelMin, max: levelMax }: VersionRange,
+  outline: LogOutline | null,
 ): PlaceWanted {
   return {
     type: 'placeWanted',
@@ -301,6 +343,7 @@ function questionOf(
     address: formatEndpoint(peers.find((each) => each.id === id)?.address ?? peerListen),
     memberSince: genesis === null ? null : memberSince,
     replaces: replaces?.incarnation ?? null,
+    outline,
     levelMin,
     levelMax,
   };

@@ -21,7 +21,7 @@ import type {
 } from '../../transport/index.ts';
 import { type ErrorCode, QuorateError } from '../../wire/errors.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import type { Genesis, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, HistoryReport, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
 
 export interface PlaceSearchOptions {
   readonly clock: Clock;
@@ -45,6 +45,8 @@ export interface PlaceSearchEffects {
   waits(why: string): void;
   /** Called when an answer shows that `peer` is a member of a cluster with this node's cluster name. */
   metMember(peer: string): void;
+  /** Called when a peer answers that it has another history than this node. */
+  reported(peer: string, report: HistoryReport): void;
   failed(error: QuorateError): void;
 }
 
@@ -162,6 +164,7 @@ export class PlaceSearch {
         if (!this.#isStopped) this.#effects.admitted(genesis, { membership, index });
       },
       refused: (peer, why, code) => this.#refused(peer, why, code),
+      reported: (peer, report) => this.#effects.reported(peer, report),
       foreign: (peer, why) => this.#waits(peer, why),
     };
     const seeker = new PlaceSeeker({ ...this.#links, peers }, question, handlers);

@@ -117,11 +117,12 @@ export class WriteCounts {
   #hear(peer: MemberId, message: PeerMessage): void {
     const remembered = this.#remembered.get(peer) ?? 0;
     if (message.type === 'durableWrites' && message.writes >= remembered) {
+      if (this.#log === null && this.#forgetful.has(peer)) return;
       this.#forgetful.delete(peer);
       this.#remember(peer, message.writes);
     } else if (message.type === 'durableWrites') {
       this.#forgetful.add(peer);
-      this.#options.send(peer, { type: 'rememberedWrites', writes: remembered });
+      this.#correct(peer);
     } else if (message.type === 'rememberedWrites') {
       const isOlder = this.#log !== null && message.writes > this.#writesFound;
       if (isOlder) this.#options.isOlderCopy(peer, message.writes);
@@ -139,6 +140,16 @@ export class WriteCounts {
     const writes = this.#told.has(peer) ? this.#log.writes : this.#writesFound;
     this.#told.add(peer);
     this.#options.send(peer, { type: 'durableWrites', writes });
+    this.#correct(peer);
+  }
+
+  /**
+   * Tells a peer that has lost writes so, which makes it give up its data. That waits until this node's log is open:
+   * the peer must first learn whether the two have the same history (forks.ts).
+   */
+  #correct(peer: MemberId): void {
+    if (this.#log === null || !this.#forgetful.has(peer)) return;
+    this.#options.send(peer, { type: 'rememberedWrites', writes: this.#remembered.get(peer) ?? 0 });
   }
 
   #save(): void {

@@ -99,6 +99,7 @@ export type NodeDirectory = Pick<
   | 'saveRemembered'
   | 'distrust'
   | 'trust'
+  | 'saveForked'
   | 'snapshots'
   | 'close'
 >;

@@ -186,7 +186,7 @@ export class HttpRequests
       throw new QuorateError(code, why);
     }
     const { phase, waitingFor } = this.#owner.condition();
-    if (phase === 'recovering') throw new QuorateError('RECOVERING', waitingFor);
+    if (phase === 'recovering' || phase === 'forked') throw new QuorateError('RECOVERING', waitingFor);
     if (phase === 'starting')
       throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);
     return this.#core();

@@ -111,6 +111,11 @@ export class CoreLifecycle {
     return this.#guard.isQuarantined ? null : this.#core;
   }
 
+  /** The Raft core, which also runs while this node's state is being repaired; null while the log is not open. */
+  get raft(): NodeCore['raft'] | null {
+    return this.#core?.raft ?? null;
+  }
+
   /** While this node's state is known to be wrong: the reason, and what the node waits for. Otherwise null. */
   get recovering(): string | null {
     return this.#guard.waitingFor;
@@ -151,6 +156,11 @@ export class CoreLifecycle {
     await this.#opening;
     await this.#core?.idle();
     this.#core?.machine.close();
+  }
+
+  /** Stores the commit index, which is otherwise stored only with the next entry. Call it after `halt`. */
+  async storeCommitIndex(): Promise<void> {
+    await this.#core?.storeCommitIndex();
   }
 
   async #openUnlessLost(fetched: Restored | null): Promise<void> {

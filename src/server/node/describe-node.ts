@@ -33,7 +33,7 @@ export interface StatusSources {
   readonly identity: Identity | null;
   readonly life: Pick<CoreLifecycle, 'core' | 'comparison'> | null;
   /** null until the data directory is open. */
-  readonly peers: Pick<Peers, 'linked' | 'members' | 'founding' | 'settingsDiffer'> | null;
+  readonly peers: Pick<Peers, 'linked' | 'forks' | 'members' | 'founding' | 'settingsDiffer'> | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
   readonly freeBytes: number | null;
@@ -100,6 +100,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     settings: sharedSettings(settings),
     settingsDiffer: sources.peers?.settingsDiffer ?? [],
     contested: sources.recentEvents.links.contested(now),
+    forks: sources.peers?.forks.list ?? [],
     insecure: settings.insecure,
     accessRules: rulesStatus(sources.accessRules),
     certificateValidMs: sources.certificateValidMs,

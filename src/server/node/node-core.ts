@@ -64,12 +64,15 @@ export class NodeCore implements RunningCore {
   readonly #explain: Explain | undefined;
   readonly #trace: Explain | undefined;
   #writing: Promise<void> = Promise.resolve();
+  /** The commit index in the last write to the log. */
+  #commitHint: LogIndex;
 
   constructor({ settings, genesis, stores, effects, host, logger }: NodeCoreParts) {
     const now = host.clock.now();
     const { log, restored } = stores;
     this.meters = new Meters(host.preciseNow, host.requests);
     this.#log = log;
+    this.#commitHint = log.recovered.commitHint;
     this.#clock = host.clock;
     this.#stored = stores.snapshots;
     this.#effects = effects;
@@ -86,6 +89,7 @@ export class NodeCore implements RunningCore {
         electionTimeoutMaxMs: settings.electionTimeoutMaxMs,
         ...coreTuning(settings.memoryBytes, host.coreTuning),
         random: () => randomUint32(host),
+        termId: randomUint32(host),
         explain: this.#explain,
       },
       log.recovered,
@@ -248,7 +252,9 @@ export class NodeCore implements RunningCore {
 
   #applied(): Applied {
     const last = this.loop.applied;
-    return { last, term: this.raft.status().term, membership: this.raft.membershipAt(last.index) };
+    const { membership, index: membershipIndex } = this.raft.membershipAt(last.index);
+    const terms = this.raft.termsThrough(last.index);
+    return { last, term: this.raft.status().term, membership, membershipIndex, terms };
   }
 
   #ports(): LoopPorts {
@@ -286,6 +292,23 @@ export class NodeCore implements RunningCore {
     await this.#stored.idle();
   }
 
+  /**
+   * Call this after `halt`. Stores the commit index, so that the next start knows that the last entries were committed,
+   * and notices a leader that lacks them. A failure to store it loses nothing else, and is ignored.
+   */
+  async storeCommitIndex(): Promise<void> {
+    await this.#writing;
+    const { term, durableTerm, durableIndex, committed } = this.raft.status();
+    const commitHint = Math.min(committed, durableIndex);
+    if (durableTerm !== term || commitHint <= this.#commitHint) return;
+    this.#writing = new Promise((resolve) => {
+      this.#log.write({ seq: 0, hardState: null, truncateFrom: null, append: [], commitHint }, () =>
+        resolve(),
+      );
+    });
+    await this.#writing;
+  }
+
   /** Closes the log, so that another core can open it. */
   async close(): Promise<void> {
     await this.idle();
@@ -302,6 +325,7 @@ export class NodeCore implements RunningCore {
   #persist(write: Write): void {
     const written = new Deferred<void>();
     this.#writing = written.promise;
+    this.#commitHint = write.commitHint;
     const begunAt = this.#clock.now();
     // Messages are sent before the local disk write starts, so that followers write at the same time.
     this.#flush();

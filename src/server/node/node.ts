@@ -3,7 +3,8 @@
  *
  *   starting ── cluster's founding record durable, log open ──► serving ── stop() ──► stopping ──► stopped
  *
- * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. The node
+ * If its data cannot be used, the node starts again with a new directory, as a new member with the same name. If it has
+ * another history than its cluster, it keeps its data and only tells its peers so (cluster/forks.ts). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
@@ -60,6 +61,7 @@ export class RunningNode {
   #nextConnection: ConnectionId = 1;
   #phase: NodeStatus['phase'] = 'starting';
   #isReady = false;
+  #hasFailed = false;
   #listeners: BoundListeners | null = null;
   #starting: Promise<void> = Promise.resolve();
   #directory: NodeDirectory | null = null;
@@ -274,8 +276,10 @@ export class RunningNode {
         post: (event) => this.#life?.post(event),
         founded: (genesis) => this.#founded(directory, genesis, peers),
         core: () => this.core,
+        raft: () => this.#life?.raft ?? null,
         admitted: (...place) => this.#beginAgain(peers, () => directory.takePlace(...place)),
         replaced: (why) => this.#beginAgain(peers, () => directory.renew(why)),
+        forked: (forked) => this.#beginAgain(peers, () => directory.saveForked(forked)),
         patience: () => this.#life?.core?.raft.patience(this.#host.clock.now()) ?? 1,
         failed: (error) => this.#fail(error),
       },
@@ -286,7 +290,7 @@ export class RunningNode {
 
   /**
    * Closes the peer connections and the `NodeCore`, runs `work`, and joins the cluster again. `work` changes the data
-   * directory: it starts a new one after data loss, or records that the cluster has admitted this node as a member.
+   * directory: it starts a new one after data loss, or records a fork, or that the cluster has admitted this node.
    */
   #beginAgain(former: Peers, work: () => Promise<void>): void {
     const [directory, life] = [this.#directory, this.#life];
@@ -319,7 +323,7 @@ export class RunningNode {
   }
 
   #founded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
-    if (this.#closing !== null) return;
+    if (this.#closing !== null || directory.identity.forked !== null) return;
     this.#life = new CoreLifecycle({
       settings: this.#settings,
       genesis,
@@ -369,14 +373,19 @@ export class RunningNode {
 
   #waitingFor(): string {
     if (this.core !== null) return '';
-    const special = this.#life?.recovering ?? this.#disk.waitingFor;
+    const special = this.#forked ?? this.#life?.recovering ?? this.#disk.waitingFor;
     return special ?? this.#peers?.waitingFor ?? 'opening the data directory';
+  }
+
+  /** If this node has stopped because the history has forked: the alarm's message. Otherwise null. */
+  get #forked(): string | null {
+    return this.#peers?.forks.list.find(({ stopped }) => stopped === this.id)?.message ?? null;
   }
 
   /** While the node recovers from lost or wrong data: the reason, and what the node waits for. Otherwise null. */
   get #recovering(): string | null {
     const hasLost = (this.#directory?.identity.replaces ?? null) !== null;
-    return this.#life?.recovering ?? (hasLost ? this.#waitingFor() : null);
+    return this.#forked ?? this.#life?.recovering ?? (hasLost ? this.#waitingFor() : null);
   }
 
   /**
@@ -388,8 +397,9 @@ export class RunningNode {
   }
 
   get #condition(): NodeCondition {
-    const phase = this.#recovering === null ? this.#phase : 'recovering';
-    return { phase, waitingFor: this.#waitingFor() };
+    const waitingFor = this.#waitingFor();
+    if (this.#forked !== null) return { phase: 'forked', waitingFor };
+    return { phase: this.#recovering === null ? this.#phase : 'recovering', waitingFor };
   }
 
   status(): NodeStatus {
@@ -444,6 +454,7 @@ export class RunningNode {
     if (this.#listeners !== null) await closeAll(Object.values(this.#listeners));
     // Wait for a start in progress to finish. Ignore its error, which is reported through `startNode` or `failed`.
     await this.#starting.catch(() => {});
+    if (this.#phase === 'stopping' && !this.#hasFailed) await this.#life?.storeCommitIndex();
     await this.#life?.close();
     await this.#host.audit?.stop();
     await this.#directory?.close();
@@ -451,6 +462,7 @@ export class RunningNode {
 
   #fail(cause: unknown): void {
     const error = asQuorateError(cause);
+    this.#hasFailed = true;
     this.#log.error({ code: error.code, err: error.cause }, error.message);
     this.#life?.halt();
     this.#ready.reject(error);

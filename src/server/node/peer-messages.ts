@@ -69,6 +69,8 @@ export function receivePeerMessages(
       case 'rememberedWrites':
       case 'stateDigest':
       case 'youForgot':
+      case 'outline':
+      case 'forked':
       case 'snapshot':
       case 'partWanted':
       case 'part':

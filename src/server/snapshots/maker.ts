@@ -11,7 +11,7 @@ import type { StateCapture, StateMachine } from '../../kv/index.ts';
 import type { Revision } from '../../kv/contract/operation.ts';
 import type { Explain } from '../../raft/contract/explain.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
-import type { LogIndex, Millis, Position, Term } from '../../raft/contract/types.ts';
+import type { LogIndex, Millis, Position, Term, TermRun } from '../../raft/contract/types.ts';
 import type { SnapshotFacts, SnapshotStore, SnapshotWriter } from '../../storage/index.ts';
 import type { Cancel } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
@@ -100,6 +100,8 @@ export interface Applied {
   readonly last: Position;
   readonly term: Term;
   readonly membership: Membership;
+  readonly membershipIndex: LogIndex;
+  readonly terms: readonly TermRun[];
 }
 
 interface Making {
@@ -253,15 +255,15 @@ export class SnapshotMaker {
     this.#making = null;
   }
 
-  #begin({ last, term, membership }: Applied, isWritten: boolean): void {
+  #begin(applied: Applied, isWritten: boolean): void {
     const { store, machine, clock, makingPace, clusterId, drawName } = this.#options;
     const capture = machine.capture();
     const { clusterTimeMs, revision, floor, digest } = capture;
-    const id = `${last.index}-${drawName()}`;
+    const id = `${applied.last.index}-${drawName()}`;
     this.#making = {
       id,
       capture,
-      facts: { clusterId, last, term, membership, clusterTimeMs, revision, floor, digest },
+      facts: { clusterId, ...applied, clusterTimeMs, revision, floor, digest },
       chunks: chunksOf(capture.pages(), store.chunkBytes),
       writer: isWritten ? store.begin(id) : null,
       begunAt: clock.now(),

@@ -27,7 +27,7 @@ interface Row {
   readonly value: (sources: MetricSources) => number | readonly Sample[];
 }
 
-const PHASES: readonly NodeStatus['phase'][] = ['starting', 'recovering', 'serving', 'stopping'];
+const PHASES: readonly NodeStatus['phase'][] = ['starting', 'recovering', 'forked', 'serving', 'stopping'];
 
 /**
  * Error codes whose counters are exported as 0 from the start. Prometheus cannot see the increase of a counter that
@@ -220,6 +220,11 @@ export const METRICS: readonly Row[] = [
     'quorate_integrity_undecided',
     '1 while nodes have different states and none has a majority.',
     ({ integrity }) => flag(integrity.undecided !== null),
+  ),
+  gauge(
+    'quorate_forks',
+    'Nodes that are known to have another history than this one.',
+    ({ forks }) => forks.length,
   ),
   gauge(
     'quorate_scrub_damaged',

@@ -5,6 +5,7 @@ import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
 import type { LeaderChange } from '../events/leader-reports.ts';
 import { type MemberFacts } from '../cluster/cluster-members.ts';
+import type { Fork } from '../cluster/forks.ts';
 import type { RecentStatus } from '../metrics/recent-times.ts';
 import type { HeapStatus } from '../space/heap-watch.ts';
 
@@ -21,10 +22,11 @@ export interface NodeStatus {
   readonly level: string | null;
   /**
    * `starting`: the node has not joined its cluster yet, or is restarting from a received snapshot. `recovering`: the
-   * node is replacing lost data or a corrupted state. `stopping`: the node is shutting down gracefully.
+   * node is replacing lost data or a corrupted state. `forked`: the node has another history than its cluster, and
+   * waits for an operator. `stopping`: the node is shutting down gracefully.
    */
-  readonly phase: 'starting' | 'recovering' | 'serving' | 'stopping';
-  /** While starting or recovering: what the node waits for, and why. */
+  readonly phase: 'starting' | 'recovering' | 'forked' | 'serving' | 'stopping';
+  /** Unless the node serves: what the node waits for, and why. */
   readonly waitingFor: string;
   /** True while the node is empty and has heard of no cluster. It may be new, or it may have lost its data. */
   readonly awaitsInit: boolean;
@@ -111,6 +113,8 @@ export interface NodeStatus {
   readonly settingsDiffer: readonly string[];
   /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
   readonly contested: readonly string[];
+  /** The nodes that are known to have another history than this one. Anything in this list needs an operator. */
+  readonly forks: readonly Fork[];
   readonly insecure: boolean;
   /**
    * The access rules in force; null if there are none. `digest` is the same on all nodes with the same rules. `fault`

@@ -12,6 +12,7 @@ import type {
   TermRun,
   Write,
 } from '../../raft/index.ts';
+import { runFrom } from '../../raft/contract/entry.ts';
 import { Raft } from '../../raft/index.ts';
 import { hold } from './laws.ts';
 import { type DiskImage, EMPTY_DISK, type Happening } from './states.ts';
@@ -221,9 +222,7 @@ function perform(disk: DiskImage, write: Write): DiskImage {
 
 function recovered({ hardState, entries, commitHint }: DiskImage, membership: Membership): DurableState {
   const terms: TermRun[] = [];
-  for (const { index, term } of entries) {
-    if (terms[terms.length - 1]?.term !== term) terms.push({ from: index, term });
-  }
+  for (const entry of entries) if (terms.at(-1)?.term !== entry.term) terms.push(runFrom(entry));
   const last = entries[entries.length - 1] ?? { index: 0, term: 0 };
   return {
     hardState,

@@ -158,6 +158,10 @@ function observedDirectory(
       opened(renewed.node);
       observe({ type: 'opened', ...renewed });
     },
+    saveForked: (forked) => {
+      observe({ type: 'ended', node: membershipOf(directory).node });
+      return directory.saveForked(forked);
+    },
     distrust: (reason) => directory.distrust(reason),
     trust: (snapshot) => directory.trust(snapshot),
     saveRemembered: (remembered) => directory.saveRemembered(remembered),

@@ -33,8 +33,17 @@ export interface Identity {
    * the directory's snapshots must not be used.
    */
   readonly distrusted: string | null;
+  /** Normally null. Set when this node has found that it has another history than its cluster. It then never serves. */
+  readonly forked: Forked | null;
   /** The newest committed membership that this node knows; null until members first change. */
   readonly membership: MembershipAt | null;
+}
+
+export interface Forked {
+  /** The name of the node whose history goes on. */
+  readonly peer: string;
+  /** The first index at which the two logs differ. */
+  readonly index: LogIndex;
 }
 
 /** Describes an earlier data directory that was given up and replaced. */
@@ -55,7 +64,8 @@ export function freshIdentity(
   replaces: Replaced | null = null,
 ): Identity {
   const incarnation = Buffer.from(randomBytes(INCARNATION_BYTES)).toString('hex');
-  return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, replaces, distrusted: null };
+  const marks = { replaces, distrusted: null, forked: null };
+  return { nodeId, incarnation, genesis: null, membership: null, memberSince: 0, ...marks };
 }
 
 export function encodeIdentity({
@@ -65,12 +75,14 @@ export function encodeIdentity({
   memberSince,
   replaces,
   distrusted,
+  forked,
   membership,
 }: Identity): Uint8Array {
   const marks = {
     ...(memberSince === 0 ? {} : { memberSince }),
     ...(replaces === null ? {} : { replaces }),
     ...(distrusted === null ? {} : { distrusted }),
+    ...(forked === null ? {} : { forked }),
     ...(membership === null ? {} : { membership }),
   };
   return sealJson({ nodeId, incarnation, genesis, ...marks }, DIRECTORY_VERSION);
@@ -88,14 +100,15 @@ export function decodeIdentity(record: Uint8Array, path: string): Identity {
 function parseIdentity(parsed: JsonObject | null): Identity | null {
   if (parsed === null) return null;
   const { nodeId, incarnation, genesis, memberSince = 0, distrusted = null } = parsed;
-  const { membership = null, replaces = null } = parsed;
+  const { membership = null, replaces = null, forked = null } = parsed;
   if (typeof nodeId !== 'string' || !isHexId(incarnation) || !isIndex(memberSince)) return null;
   if (distrusted !== null && typeof distrusted !== 'string') return null;
   if (replaces !== null && !isReplaced(replaces)) return null;
+  if (forked !== null && !isForked(forked)) return null;
   if (membership !== null && !isMembershipAt(membership)) return null;
   const known = genesis === null ? null : parseGenesis(genesis);
   if (known === null && genesis !== null) return null;
-  return { nodeId, incarnation, genesis: known, memberSince, replaces, distrusted, membership };
+  return { nodeId, incarnation, genesis: known, memberSince, replaces, distrusted, forked, membership };
 }
 
 function isIndex(value: unknown): value is LogIndex {
@@ -104,6 +117,10 @@ function isIndex(value: unknown): value is LogIndex {
 
 function isMembershipAt(value: unknown): value is MembershipAt {
   return isObject(value) && isIndex(value['index']) && isMembership(value['membership']);
+}
+
+function isForked(value: unknown): value is Forked {
+  return isObject(value) && typeof value['peer'] === 'string' && isIndex(value['index']);
 }
 
 function isReplaced(value: unknown): value is Replaced {

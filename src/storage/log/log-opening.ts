@@ -7,8 +7,8 @@
  * 4. Record the log's current end in the watermark file.
  */
 import type { DurableState } from '../../raft/contract/io.ts';
-import type { Membership } from '../../raft/contract/membership.ts';
-import type { HardState, LogIndex } from '../../raft/contract/types.ts';
+import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
+import type { HardState, LogIndex, TermRun } from '../../raft/contract/types.ts';
 import { type ChainPoint, chainStart } from '../contract/chain.ts';
 import type { FileEngine, KeyValueEngine } from '../contract/interfaces.ts';
 import { snapshotAhead } from './log-joining.ts';
@@ -18,6 +18,7 @@ import { type LogScan, scanLog } from './log-scan.ts';
 import { BLOCK_BYTES_MAX, CACHE_BYTES_MAX, DurableLog } from './log-store.ts';
 import { refusalOf } from './recovery.ts';
 import { unsupported } from '../contract/refusals.ts';
+import type { SnapshotManifest } from '../snapshots/interfaces.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
 import { STATE_VERSION, type StateRecord } from './state-record.ts';
 import { DurableWatermark, type Schedule } from './watermark.ts';
@@ -72,7 +73,7 @@ export async function openLog(options: OpenLogOptions): Promise<DurableLog> {
   const written = await recordEnd(files, log.watermark, state);
   return new DurableLog({
     engine,
-    recovered: recoveredOf(scan, state),
+    recovered: recoveredOf({ ...scan, terms: termsOf(scan, snapshots.manifests[0]) }, state),
     clusterTimeMs: Math.max(scan.clusterTimeMs, ...snapshots.manifests.map((each) => each.clusterTimeMs)),
     state,
     blockBytesMax: options.blockBytesMax ?? BLOCK_BYTES_MAX,
@@ -99,8 +100,17 @@ function freshState(start: ChainPoint): StateRecord {
  * Returns the membership to assume at the start of the log. That is the cluster's initial membership if the log was
  * never compacted, and otherwise the newest snapshot's membership. Membership entries in the log override it.
  */
-function membershipAt(base: LogIndex, { snapshots, genesisMembership }: OpenLogOptions): Membership {
-  return (base === 0 ? undefined : snapshots.manifests[0]?.membership) ?? genesisMembership;
+function membershipAt(base: LogIndex, { snapshots, genesisMembership }: OpenLogOptions): MembershipAt {
+  const newest = base === 0 ? undefined : snapshots.manifests[0];
+  if (newest === undefined) return { index: base, membership: genesisMembership };
+  return { index: Math.min(base, newest.membershipIndex), membership: newest.membership };
+}
+
+/** Returns the term runs of the log, preceded by those of compacted entries that the newest snapshot has stored. */
+function termsOf({ base, terms }: LogScan, newest: SnapshotManifest | undefined): readonly TermRun[] {
+  const earlier = newest?.terms.filter(({ from }) => from <= base.index) ?? [];
+  if (earlier.at(-1)?.term !== base.term) return terms;
+  return [...earlier, ...terms.filter(({ term }) => term > base.term)];
 }
 
 /** Returns a copy of `record` with the log end that the scan found, and with the commit index clamped to the log. */

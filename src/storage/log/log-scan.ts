@@ -2,8 +2,8 @@
  * Reads the whole log once at startup, a page at a time. Verifies each record's checksum, its key and its link in the
  * hash chain, and stops at the first record that fails. recovery.ts then decides whether the node may start.
  */
-import type { Entry } from '../../raft/contract/entry.ts';
-import type { Membership, MembershipAt } from '../../raft/contract/membership.ts';
+import { type Entry, runFrom } from '../../raft/contract/entry.ts';
+import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex, TermRun } from '../../raft/contract/types.ts';
 import { BLOCK_VERSION, type Block, decodeBlock } from './block-codec.ts';
 import { type ChainPoint, samePoint } from '../contract/chain.ts';
@@ -42,7 +42,7 @@ export interface LogScan {
 export async function scanLog(
   engine: KeyValueEngine,
   base: ChainPoint,
-  membership: Membership,
+  membership: MembershipAt,
   ask: readonly LogIndex[],
 ): Promise<LogScan> {
   const findings = new Findings(base, membership, ask);
@@ -68,11 +68,11 @@ class Findings {
   #clusterTimeMs = 0;
   #writes = 0;
 
-  constructor(base: ChainPoint, membership: Membership, ask: readonly LogIndex[]) {
+  constructor(base: ChainPoint, membership: MembershipAt, ask: readonly LogIndex[]) {
     this.end = base;
     this.#base = base;
     this.#ask = new Set(ask);
-    this.#memberships = [{ index: base.index, membership }];
+    this.#memberships = [membership];
     this.#keepPoint();
   }
 
@@ -145,7 +145,7 @@ class Findings {
   }
 
   #readEntry(entry: Entry): void {
-    if (entry.term !== this.#terms.at(-1)?.term) this.#terms.push({ from: entry.index, term: entry.term });
+    if (entry.term !== this.#terms.at(-1)?.term) this.#terms.push(runFrom(entry));
     if (entry.kind === 'membership') {
       this.#memberships.push({ index: entry.index, membership: entry.membership });
     }

@@ -71,6 +71,9 @@ export function isManifest(value: unknown, chunkBytes: number): value is Snapsho
     chunks.length === Math.ceil(bytes / chunkBytes) &&
     chunks.every((crc) => isCount(crc) && crc < 2 ** 32) &&
     isMembership(value['membership']) &&
+    isCount(value['membershipIndex']) &&
+    Array.isArray(value['terms']) &&
+    value['terms'].every(isTermRun) &&
     [value['clusterId'], value['digest']].every((text) => typeof text === 'string') &&
     [value['term'], value['clusterTimeMs'], value['revision'], value['floor']].every(isCount)
   );
@@ -98,6 +101,10 @@ export function isSoundChunk(
 
 function isPosition(value: unknown): value is Position {
   return isObject(value) && isCount(value['index']) && isCount(value['term']);
+}
+
+function isTermRun(value: unknown): boolean {
+  return isObject(value) && [value['from'], value['term'], value['id']].every(isCount);
 }
 
 function isMemberRecord(value: unknown): boolean {

@@ -93,6 +93,7 @@ const ENTRY_HEAD_BYTES = 32;
 const REQUEST_HEAD_BYTES = 32;
 const RESULT_BYTES = 64;
 const CHUNK_CRC_BYTES = 5;
+const TERM_RUN_BYTES = 24;
 
 export function estimatedBytes(message: PeerMessage): number {
   switch (message.type) {
@@ -100,8 +101,10 @@ export function estimatedBytes(message: PeerMessage): number {
       return HEAD_BYTES + message.bytes.length;
     case 'part':
       return HEAD_BYTES + (message.bytes?.length ?? 0);
-    case 'snapshot':
-      return HEAD_BYTES + CHUNK_CRC_BYTES * (message.manifest?.chunks.length ?? 0);
+    case 'snapshot': {
+      const { chunks = [], terms = [] } = message.manifest ?? {};
+      return HEAD_BYTES + chunks.length * CHUNK_CRC_BYTES + terms.length * TERM_RUN_BYTES;
+    }
     case 'raft':
       return HEAD_BYTES + entryBytes(message.message);
     case 'forward':
@@ -118,6 +121,9 @@ export function estimatedBytes(message: PeerMessage): number {
       return HEAD_BYTES + (message.membership.roster?.length ?? 0) * RESULT_BYTES;
     case 'genesis':
       return HEAD_BYTES + message.genesis.voters.length * RESULT_BYTES;
+    case 'outline':
+      return HEAD_BYTES + message.outline.terms.length * TERM_RUN_BYTES;
+    case 'forked':
     case 'initPoll':
     case 'initAnswer':
     case 'initAgreed':

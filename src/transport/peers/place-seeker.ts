@@ -8,7 +8,7 @@ import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex } from '../../raft/contract/types.ts';
 import type { ErrorCode } from '../../wire/errors.ts';
 import { decodePeerFrame, encodePeerMessages } from '../../wire/messages/peer-codec.ts';
-import type { Genesis, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
+import type { Genesis, HistoryReport, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Clock } from '../sockets/clock.ts';
 import { Dialler } from './dialler.ts';
@@ -28,6 +28,8 @@ export interface PlaceSeekerHandlers {
   admitted(genesis: Genesis, membership: Membership, index: LogIndex): void;
   /** Called when a peer has refused the request or cannot decide it yet. */
   refused(peer: string, why: string, code: ErrorCode): void;
+  /** Called when a peer answers that it has another history than this node. */
+  reported(peer: string, report: HistoryReport): void;
   /** Called when the server at a peer's address responds, but is not that node's peer port. */
   foreign(peer: string, why: string): void;
 }
@@ -101,6 +103,7 @@ export class PlaceSeeker {
     socket.close(CLOSE_GOING_AWAY);
     if (message?.type === 'admitted')
       this.#handlers.admitted(message.genesis, message.membership, message.index);
+    if (message?.type === 'outline' || message?.type === 'forked') this.#handlers.reported(peer, message);
     if (message?.type === 'refuse') this.#handlers.refused(peer, message.message, message.code);
   }
 }

@@ -7,7 +7,7 @@
  *          1   index   8 bytes
  *          9   term    8 bytes
  *         17   length  4 bytes
- *         21   data    a command's opaque bytes; nothing; or the lists of a membership (membership-codec.ts)
+ *         21   data    a command's opaque bytes; a no-op's term id in 4 bytes; or a membership (membership-codec.ts)
  *
  * Decoding never copies: the `data` of a command is a view of the input. The decoder never throws, and its allocations
  * are proportional to the input's size. It returns null unless the bytes are a contiguous run of log entries.
@@ -17,6 +17,7 @@ import { decodeMembership, encodeMembership } from './membership-codec.ts';
 import { getUint53, setUint53 } from '../bytes/uint53.ts';
 
 export const ENTRY_HEADER_BYTES = 21;
+const TERM_ID_BYTES = 4;
 
 const KIND = { command: 1, noop: 2, membership: 3 } as const satisfies Record<Entry['kind'], number>;
 
@@ -85,7 +86,9 @@ function decodeEntryAt(bytes: Uint8Array, view: DataView, at: number): Entry | n
     case KIND.command:
       return { kind: 'command', index, term, data };
     case KIND.noop:
-      return length === 0 ? { kind: 'noop', index, term } : null;
+      return length === TERM_ID_BYTES
+        ? { kind: 'noop', index, term, termId: view.getUint32(at + ENTRY_HEADER_BYTES) }
+        : null;
     case KIND.membership: {
       const membership = decodeMembership(data);
       return membership === null ? null : { kind: 'membership', index, term, membership };
@@ -99,9 +102,10 @@ function follows(entry: Entry, previous: Entry | null): boolean {
   return previous === null || (entry.index === previous.index + 1 && entry.term >= previous.term);
 }
 
-const EMPTY = new Uint8Array(0);
-
 function payloadOf(entry: Entry): Uint8Array {
   if (entry.kind === 'command') return entry.data;
-  return entry.kind === 'membership' ? encodeMembership(entry.membership) : EMPTY;
+  if (entry.kind === 'membership') return encodeMembership(entry.membership);
+  const id = new Uint8Array(TERM_ID_BYTES);
+  new DataView(id.buffer).setUint32(0, entry.termId);
+  return id;
 }

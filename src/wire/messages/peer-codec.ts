@@ -6,7 +6,7 @@ import type { Caller } from '../../kv/contract/caller.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { MemberRecord, Membership } from '../../raft/contract/membership.ts';
 import type { AppendRejected, AppendReply, Message } from '../../raft/contract/message.ts';
-import type { MemberId, Position } from '../../raft/contract/types.ts';
+import type { LogOutline, MemberId, Position, TermRun } from '../../raft/contract/types.ts';
 import { isCaller } from '../names/callers.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import { decodeEntries, encodeEntries } from '../log/entry-codec.ts';
@@ -257,12 +257,35 @@ const snapshotId: Shape<string> = {
   },
 };
 
+const runs = list(record<TermRun>({ from: count, term: count, id: count }));
+
+/** Term runs. They must be in order, because they are searched and may become part of this node's log. */
+const terms: Shape<readonly TermRun[]> = {
+  toWire: runs.toWire,
+  read: (from) => {
+    const value = runs.read(from);
+    if (isAscending(value.map((run) => run.from)) && isAscending(value.map((run) => run.term))) return value;
+    throw new Malformed('term runs are not in order');
+  },
+};
+
+const outline: Shape<LogOutline> = record<LogOutline>({
+  term: count,
+  terms,
+  lastIndex: count,
+  committed: count,
+  membershipIndex: count,
+  hasLeader: bool,
+});
+
 const snapshotManifest: Shape<SnapshotManifest> = record<SnapshotManifest>({
   id: snapshotId,
   clusterId: hexId,
   last: position,
   term: count,
   membership,
+  membershipIndex: count,
+  terms,
   clusterTimeMs: count,
   revision: count,
   floor: count,
@@ -320,11 +343,14 @@ const peerMessage: Shape<PeerMessage> = variants<PeerMessage>({
       address: name,
       memberSince: nullable(count),
       replaces: nullable(hexId),
+      outline: nullable(outline),
       levelMin: count,
       levelMax: count,
     },
   },
   admitted: { tag: 34, fields: { genesis, membership, index: count } },
+  outline: { tag: 35, fields: { outline } },
+  forked: { tag: 36, fields: { index: count } },
   stateDigest: { tag: 32, fields: { format: count, at: position, digest: hexId } },
 });
 

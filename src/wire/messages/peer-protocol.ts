@@ -5,7 +5,7 @@
  */
 import type { Message } from '../../raft/contract/message.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
-import type { LogIndex, Position, Term } from '../../raft/contract/types.ts';
+import type { LogIndex, LogOutline, Position, Term, TermRun } from '../../raft/contract/types.ts';
 import type { Bytes } from '../../kv/contract/operation.ts';
 import type { EncodedRequest } from '../log/envelope.ts';
 import type { ErrorCode, Outcome } from '../errors.ts';
@@ -39,6 +39,7 @@ export type PeerMessage =
    */
   | { readonly type: 'genesis'; readonly genesis: Genesis }
   | { readonly type: 'raft'; readonly message: Message }
+  | HistoryReport
   /** A follower forwards its clients' writes to the leader. All writes of one event-loop turn share one message. */
   | { readonly type: 'forward'; readonly batch: number; readonly requests: readonly EncodedRequest[] }
   /**
@@ -122,6 +123,13 @@ export interface InitObjection {
   readonly nodes: readonly string[];
 }
 
+/** What a member tells about its history (server/cluster/forks.ts). Both messages also answer `placeWanted`. */
+export type HistoryReport =
+  /** Precedes the first message of the sender's Raft core, and the first one after each change of its log's terms. */
+  | { readonly type: 'outline'; readonly outline: LogOutline }
+  /** The sender has stopped for good, because from `index` on its log differs from that of another member. */
+  | { readonly type: 'forked'; readonly index: LogIndex };
+
 export interface PlaceWanted {
   readonly type: 'placeWanted';
   readonly clusterName: string;
@@ -138,6 +146,8 @@ export interface PlaceWanted {
    * If the node has lost its previous data directory: the random id (incarnation) of that directory; null if unknown.
    */
   readonly replaces: string | null;
+  /** The outline of the node's log; null while it has no open log. */
+  readonly outline: LogOutline | null;
   /** The range of feature levels (versions of the peer protocol and data formats) that the node supports. */
   readonly levelMin: number;
   readonly levelMax: number;
@@ -194,6 +204,10 @@ export interface SnapshotManifest {
   readonly term: Term;
   /** The cluster membership as of the snapshot's last log entry. */
   readonly membership: Membership;
+  /** The log index at which `membership` took effect. */
+  readonly membershipIndex: LogIndex;
+  /** The newest term runs of the entries that the snapshot includes; empty in a cluster's first snapshot. */
+  readonly terms: readonly TermRun[];
   readonly clusterTimeMs: number;
   readonly revision: number;
   readonly floor: number;

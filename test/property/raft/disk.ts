@@ -76,7 +76,7 @@ export class Disk {
     if (this.termAt(last.index) !== last.term) this.#beginBehind(last, { index: last.index, membership }, []);
     const terms: TermRun[] = [];
     for (const { index, term } of this.entries) {
-      if (term !== terms[terms.length - 1]?.term) terms.push({ from: index, term });
+      if (term !== terms[terms.length - 1]?.term) terms.push({ from: index, term, id: 0 });
     }
     return {
       hardState: this.hardState,

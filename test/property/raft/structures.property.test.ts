@@ -37,7 +37,7 @@ test('run-length encoded terms match a plain list of terms after any appends, tr
           const term = (list.at(-1) ?? 1) + change.later;
           for (let i = 0; i < change.append; i += 1) {
             list.push(term);
-            termRuns.append(term);
+            termRuns.append({ kind: 'noop', index: list.length, term, termId: 0 });
           }
         }
         agree(termRuns, list, base);
@@ -69,9 +69,9 @@ function agree(termRuns: TermRuns, list: readonly number[], base: number): void 
 }
 
 /** Returns the runs of the terms after `base`. */
-function runsOf(list: readonly number[], base: number): { from: number; term: number }[] {
+function runsOf(list: readonly number[], base: number): { from: number; term: number; id: number }[] {
   return list.flatMap((term, at) =>
-    at < base || (at > base && term === list[at - 1]) ? [] : [{ from: at + 1, term }],
+    at < base || (at > base && term === list[at - 1]) ? [] : [{ from: at + 1, term, id: 0 }],
   );
 }
 
@@ -185,7 +185,7 @@ function sizeOf(entries: readonly Entry[]): number {
 test('a tail releases the memory of evicted entries', () => {
   const tail = new EntryTail(1);
   for (let index = 1; index <= 10_000; index += 1) {
-    tail.push({ kind: 'noop', index, term: 1 });
+    tail.push({ kind: 'noop', index, term: 1, termId: 0 });
     tail.evict(index, 320);
   }
   expect(tail.bytes).toBe(320);

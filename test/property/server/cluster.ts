@@ -268,6 +268,8 @@ function brief(message: PeerMessage): string {
     case 'rememberedWrites':
     case 'stateDigest':
     case 'youForgot':
+    case 'outline':
+    case 'forked':
     case 'snapshot':
     case 'partWanted':
     case 'part':

@@ -104,7 +104,7 @@ export async function modelOf(log: LogStore): Promise<Model> {
 }
 
 function entryOf(index: number, term: number, size: number): Entry {
-  if (size % 7 === 0) return { kind: 'noop', index, term };
+  if (size % 7 === 0) return { kind: 'noop', index, term, termId: 0 };
   if (size % 11 === 0) {
     const membership = { voters: [nodeId('n1'), nodeId(`n${(size % 5) + 2}`)], outgoing: [], learners: [] };
     return { kind: 'membership', index, term, membership };

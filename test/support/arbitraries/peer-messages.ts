@@ -46,12 +46,12 @@ const membership: Arbitrary<Membership> = fc
   }));
 
 type Content =
-  | { readonly kind: 'noop' }
+  | { readonly kind: 'noop'; readonly termId: number }
   | { readonly kind: 'command'; readonly data: Uint8Array }
   | { readonly kind: 'membership'; readonly membership: Membership };
 
 const content: Arbitrary<Content> = fc.oneof(
-  fc.constant({ kind: 'noop' as const }),
+  fc.record({ kind: fc.constant('noop' as const), termId: fc.integer({ min: 0, max: 2 ** 32 - 1 }) }),
   fc.record({ kind: fc.constant('command' as const), data: bytes }),
   fc.record({ kind: fc.constant('membership' as const), membership }),
 );

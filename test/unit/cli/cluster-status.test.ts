@@ -30,6 +30,7 @@ function report(...states: readonly Partial<KnownStatus>[]): ClusterReport {
       heap: null,
       refusesGrowth: false,
       contested: [],
+      forks: [],
       values: { memoryBytes: 3 * MIB, coldBytes: 0 },
       integrity: { undecided: null, damaged: [] },
       members: [],

@@ -39,6 +39,7 @@ function healthy(id: string, ids: readonly string[]): KnownStatus {
     heap: null,
     refusesGrowth: false,
     contested: [],
+    forks: [],
     values: { memoryBytes: 0, coldBytes: 0 },
     integrity: { undecided: null, damaged: [] },
     members: ids.map(memberOf),

@@ -108,6 +108,15 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       {},
     ],
     [
+      'a fork of the history',
+      {
+        n1: { forks: [{ stopped: 'n3', message: 'forked at index 7' }] },
+        n2: { forks: [{ stopped: null, message: 'forked at index 7' }] },
+      },
+      ['history-forked n3'],
+      {},
+    ],
+    [
       'two processes as one node',
       { n1: { contested: ['n3'] }, n2: { contested: ['n3'] } },
       ['node-contested n3'],

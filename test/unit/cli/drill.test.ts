@@ -167,6 +167,7 @@ function status(id: string, but: Partial<KnownStatus>): KnownStatus {
     heap: null,
     refusesGrowth: false,
     contested: [],
+    forks: [],
     values: { memoryBytes: 0, coldBytes: 0 },
     integrity: { undecided: null, damaged: [] },
     members: [],

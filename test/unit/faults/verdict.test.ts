@@ -102,7 +102,7 @@ function told(logs: readonly (readonly Entry[])[], committed: number): string {
 }
 
 function noop(index: number, term: number): Entry {
-  return { kind: 'noop', index, term };
+  return { kind: 'noop', index, term, termId: 0 };
 }
 
 function command(index: number, term: number): Entry {

@@ -78,7 +78,7 @@ test('truncating a membership entry restores the previous membership, even if it
   cluster.settle();
   cluster.compact('A', 2);
   expect(cluster.status('A').membership).toEqual(members('ABC', 'AB'));
-  const noop = { kind: 'noop', index: 3, term: 2 } as const;
+  const noop = { kind: 'noop', index: 3, term: 2, termId: 0 } as const;
   cluster.deliver({ ...head, term: 2, prev: { index: 2, term: 1 }, entries: [noop], commit: 2 });
   cluster.settle();
   expect(cluster.status('A').membership).toEqual(members('AB'));
@@ -114,7 +114,7 @@ test('a membership takes effect when it is appended, and a truncation can undo s
     from: nodeId('C'),
     term: 2,
     prev: { index: 0, term: 0 },
-    entries: [{ kind: 'noop', index: 1, term: 2 }],
+    entries: [{ kind: 'noop', index: 1, term: 2, termId: 0 }],
   });
   expect(cluster.status('A').membership).toEqual(members('ABC'));
 });

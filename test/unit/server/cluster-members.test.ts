@@ -35,7 +35,7 @@ class Node {
   constructor(id: string, founders: string, peers: string, membership: MembershipAt | null = null) {
     const voters = namesIn(founders).map((each) => ({ id: each, incarnation: incarnationOf(each) }));
     const genesis = { clusterId: 'c'.repeat(32), clusterName: 'test', voters };
-    const marks = { memberSince: 0, replaces: null, distrusted: null };
+    const marks = { memberSince: 0, replaces: null, distrusted: null, forked: null };
     this.identity = { nodeId: id, incarnation: incarnationOf(id), genesis, membership, ...marks };
     const given = namesIn(peers).map((each) => `${each}=${each}:7401`);
     const flags = { id, data: '/nowhere', cluster: 'test', peers: given.join(), client: 'localhost:7400' };
@@ -184,6 +184,7 @@ const QUESTION: PlaceWanted = {
   address: 'n3:7401',
   memberSince: 0,
   replaces: null,
+  outline: null,
   levelMin: 2,
   levelMax: 2,
 };

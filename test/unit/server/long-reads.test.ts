@@ -178,7 +178,7 @@ test('the first entry of a new leader, which is empty, waits for at most one of 
   const bench = benchWithKeys();
   for (let id = 101; id <= 110; id += 1) bench.say(read(id, compareAll), 620);
   bench.loop.turn(620);
-  const entries = [{ kind: 'noop', index: 3, term: 2 }] as const;
+  const entries = [{ kind: 'noop', index: 3, term: 2, termId: 0 }] as const;
   bench.hearRaft({ ...heartbeat(621, 2), prev: { index: 2, term: 1 }, entries, commit: 3 }, 621);
   for (let now = 622; bench.machine.appliedIndex < 3 && now < 800; now += 1) bench.settle(now);
   expect(answeredIds(bench)).toEqual([101]);

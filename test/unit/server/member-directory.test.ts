@@ -18,7 +18,7 @@ test('a joining node accepts clients once its log lists it as a member, and repo
   expect(bench.closed).toEqual([1]);
 
   const membership = { voters: [N2, N3], outgoing: [], learners: [N1] };
-  const data: Entry = { kind: 'noop', index: 1, term: 1 };
+  const data: Entry = { kind: 'noop', index: 1, term: 1, termId: 0 };
   append(bench, [data, { kind: 'membership', index: 2, term: 1, membership }], 1);
   bench.connect(2);
   expect(bench.toClient.at(-1)).toMatchObject({
@@ -38,7 +38,7 @@ test('a node that replaces its lost directory appears to clients as one member w
   bench.follow(10);
   bench.loop.step({ type: 'peerUp', peer: next, client: 'n3:7400' }, 10);
   const membership = { voters: [N1, N2, lost], outgoing: [], learners: [next] };
-  const data: Entry = { kind: 'noop', index: 1, term: 1 };
+  const data: Entry = { kind: 'noop', index: 1, term: 1, termId: 0 };
   append(bench, [data, { kind: 'membership', index: 2, term: 1, membership }], 2);
   append(bench, [], 2);
   expect(bench.toClient.at(-1)).toMatchObject({

@@ -15,7 +15,7 @@ function told(bench: Bench, now: number, term: number, entries: readonly Entry[]
 }
 
 const add = (key: number) => ({ type: 'increment', key: Uint8Array.of(key), by: 1n }) as const;
-const noop = (index: number, term: number): Entry => ({ kind: 'noop', index, term });
+const noop = (index: number, term: number): Entry => ({ kind: 'noop', index, term, termId: 0 });
 
 /** Returns a restarted node with three entries, of which it knows two to be committed. */
 function survivor(): Bench {
@@ -86,7 +86,7 @@ describe('a follower', () => {
       const message = { type: 'append', from: N2, to: N1, term: 1, prev, entries, commit: 5 } as const;
       bench.hearRaft({ ...message, readSeq: 0, sentAt: at }, at);
     };
-    const entries = [1, 2, 3, 4, 5].map((index) => ({ kind: 'noop', index, term: 1 }) as const);
+    const entries = [1, 2, 3, 4, 5].map((index) => ({ kind: 'noop', index, term: 1, termId: 0 }) as const);
     append([], 20);
     append(entries.slice(0, 3), 30);
     expect(bench.raft.status()).toMatchObject({ committed: 3, applied: 3, leaderCommitted: 5 });

@@ -15,6 +15,7 @@ const QUESTION: PlaceWanted = {
   address: 'n1:7401',
   memberSince: null,
   replaces: null,
+  outline: null,
   levelMin: 2,
   levelMax: 2,
 };
@@ -64,6 +65,7 @@ class Asking {
         admitted: () => expect.unreachable(),
         replaced: () => expect.unreachable(),
         waits: () => expect.unreachable(),
+        reported: () => expect.unreachable('no history has forked'),
         metMember: (peer) => this.members.add(peer),
         failed: ({ code }) => this.failures.push(code),
       },

@@ -37,7 +37,7 @@ describe('a read with bounded staleness on a follower', () => {
   it('waits until the follower has applied the read index that the leader returned', () => {
     const bench = informed(1);
     expect(bench.answers()).toEqual([]);
-    const entries = [{ kind: 'noop', index: 1, term: 1 }] as const;
+    const entries = [{ kind: 'noop', index: 1, term: 1, termId: 0 }] as const;
     const at = { prev: { index: 0, term: 0 }, entries, commit: 1, readSeq: 0, sentAt: 50 };
     bench.hearRaft({ type: 'append', from: N2, to: bench.loop.view.self, term: 1, ...at }, 50);
     expect(bench.answers()).toMatchObject([{ type: 'answer', id: 1, ageMs: 41 }]);

@@ -11,7 +11,7 @@ import { freshDisk, openOn } from './memory-log.ts';
 async function smallLog(): Promise<MemoryDisk> {
   const disk = freshDisk();
   const log = await openOn(disk);
-  await written(log, append([{ kind: 'noop', index: 1, term: 1 }, command(2, 1, 'a')]));
+  await written(log, append([{ kind: 'noop', index: 1, term: 1, termId: 0 }, command(2, 1, 'a')]));
   await written(log, append(commands(3, 5, 1), { commitHint: 2 }));
   await written(log, append([command(5, 2, 'b')], { truncateFrom: 5 }));
   await log.close();
@@ -97,6 +97,7 @@ describe('a flipped bit', () => {
       memberSince: 12,
       replaces: { reason: 'a block is gone', incarnation: null, clusterId: 'cd'.repeat(16), roster: [] },
       distrusted: null,
+      forked: null,
       membership: null,
     };
     const record = encodeIdentity(identity);

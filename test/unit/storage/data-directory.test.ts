@@ -46,6 +46,7 @@ describe('a data directory', () => {
       memberSince: 0,
       replaces: null,
       distrusted: null,
+      forked: null,
       membership: null,
     });
     expect(incarnation).toMatch(/^[0-9a-f]{32}$/u);

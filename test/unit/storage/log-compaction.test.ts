@@ -112,6 +112,17 @@ describe('a log compaction', () => {
     expect(log.baseIndex).toBe(40);
   });
 
+  it('keeps the terms of removed entries and the index of their membership, by way of the snapshot', async () => {
+    const { disk, log } = await logOf(4);
+    const terms = [{ from: 1, term: 1, id: 77 }];
+    await makeSnapshot(snapshotsOn(disk), { index: 25, term: 1 }, undefined, { terms, membershipIndex: 3 });
+    log.compact(25, () => {});
+    await idleWrite(log);
+    await log.close();
+    const { recovered } = await openOn(disk);
+    expect(recovered).toMatchObject({ base: { index: 20 }, terms, memberships: [{ index: 3 }] });
+  });
+
   it('survives a crash or a restart, and the reopened log can be compacted further', async () => {
     const { disk, log } = await logOf(4);
     await makeSnapshot(snapshotsOn(disk), { index: 25, term: 1 });
@@ -125,7 +136,7 @@ describe('a log compaction', () => {
       expect(again.recovered).toMatchObject({
         base: { index: 20, term: 1 },
         last: { index: 40, term: 1 },
-        terms: [{ from: 21, term: 1 }],
+        terms: [{ from: 21, term: 1, id: 0 }],
         commitHint: 20,
       });
       expect(again.recovered.memberships.map(({ index }) => index)).toEqual([20]);

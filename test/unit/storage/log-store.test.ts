@@ -19,7 +19,7 @@ describe('the durable log', () => {
     const { directory, log } = await openLogIn(folder);
     await written(
       log,
-      append([{ kind: 'noop', index: 1, term: 3 }, ...commands(2, 50, 3)], { commitHint: 40 }),
+      append([{ kind: 'noop', index: 1, term: 3, termId: 0 }, ...commands(2, 50, 3)], { commitHint: 40 }),
     );
     await written(log, append(commands(51, 60, 5)));
     await directory.close();
@@ -28,11 +28,11 @@ describe('the durable log', () => {
     expect(again.recovered.last).toEqual({ index: 60, term: 5 });
     expect(again.recovered.hardState).toEqual({ term: 5, votedFor: nodeId('n2') });
     expect(again.recovered.terms).toEqual([
-      { from: 1, term: 3 },
-      { from: 51, term: 5 },
+      { from: 1, term: 3, id: 0 },
+      { from: 51, term: 5, id: 0 },
     ]);
     expect(await wholeLog(again, 60)).toEqual([
-      { kind: 'noop', index: 1, term: 3 },
+      { kind: 'noop', index: 1, term: 3, termId: 0 },
       ...commands(2, 50, 3),
       ...commands(51, 60, 5),
     ]);

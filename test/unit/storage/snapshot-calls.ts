@@ -19,6 +19,8 @@ export function factsAt(last: Position): SnapshotFacts {
     last,
     term: last.term,
     membership: MEMBERS,
+    membershipIndex: index,
+    terms: [],
     clusterTimeMs: index * 1_000,
     revision: index,
     floor: 0,
@@ -74,11 +76,16 @@ export function snapshotAt(
   return { manifest: { ...factsAt(last), id, bytes: content.length, chunks: crcs }, content };
 }
 
-export async function makeSnapshot(store: SnapshotStore, last: Position, made?: Made): Promise<MadeSnapshot> {
+export async function makeSnapshot(
+  store: SnapshotStore,
+  last: Position,
+  made?: Made,
+  facts: Partial<SnapshotFacts> = {},
+): Promise<MadeSnapshot> {
   const { manifest, content } = snapshotAt(last, store.chunkBytes, made);
   const writer = store.begin(manifest.id);
   for (const chunk of chunksOf(content, store.chunkBytes)) await chunkWritten(writer, chunk);
-  return { manifest: await writer.finish(factsAt(last)), content };
+  return { manifest: await writer.finish({ ...factsAt(last), ...facts }), content };
 }
 
 /** Returns the progress of earlier attempts. */

@@ -50,6 +50,7 @@ export function placeWanted(nodeId: string): PlaceWanted {
     clusterId: null,
     memberSince: null,
     replaces: null,
+    outline: null,
     levelMin: 2,
     levelMax: 2,
     ...asker,

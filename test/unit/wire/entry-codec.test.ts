@@ -13,7 +13,7 @@ function isNodeId(name: string): name is MemberId {
 }
 
 function noop(index: number, term: number): Entry {
-  return { kind: 'noop', index, term };
+  return { kind: 'noop', index, term, termId: 0 };
 }
 
 function encodeMembers(voters: readonly string[], learners: readonly string[]): Uint8Array {
@@ -22,7 +22,7 @@ function encodeMembers(voters: readonly string[], learners: readonly string[]): 
 }
 
 const log: readonly Entry[] = [
-  { kind: 'noop', index: 7, term: 3 },
+  { kind: 'noop', index: 7, term: 3, termId: 0 },
   { kind: 'command', index: 8, term: 3, data: Uint8Array.of(1, 2, 3) },
   { kind: 'command', index: 9, term: 4, data: new Uint8Array(0) },
   {

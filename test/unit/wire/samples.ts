@@ -180,6 +180,17 @@ function isNodeId(name: string): name is MemberId {
 }
 
 const head = { from: nodeId('n1'), to: nodeId('n2'), term: 3 };
+const outline = {
+  term: 8,
+  terms: [
+    { from: 1, term: 1, id: 0xdeadbeef },
+    { from: 9, term: 3, id: 7 },
+  ],
+  lastIndex: 12,
+  committed: 11,
+  membershipIndex: 3,
+  hasLeader: true,
+};
 const last = { index: 12, term: 2 };
 
 export const RAFT_MESSAGES: OneOfEach<Message> = {
@@ -192,7 +203,7 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
     ...head,
     prev: last,
     entries: [
-      { kind: 'noop', index: 13, term: 3 },
+      { kind: 'noop', index: 13, term: 3, termId: 0 },
       { kind: 'command', index: 14, term: 3, data: Uint8Array.of(0xde, 0xad) },
       {
         kind: 'membership',
@@ -219,7 +230,7 @@ export const RAFT_MESSAGES: OneOfEach<Message> = {
     ...head,
     asked: { index: 14, term: 2 },
     prev: last,
-    entries: [{ kind: 'noop', index: 13, term: 3 }],
+    entries: [{ kind: 'noop', index: 13, term: 3, termId: 0 }],
   },
   installSnapshot: { type: 'installSnapshot', ...head, base: last, readSeq: 4, sentAt: 2 ** 35 },
 };
@@ -283,6 +294,8 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
       last,
       term: 8,
       membership: { voters: [nodeId('n1'), nodeId('n2')], outgoing: [], learners: [] },
+      membershipIndex: 3,
+      terms: outline.terms,
       clusterTimeMs: 2 ** 35,
       revision: 9,
       floor: 4,
@@ -297,6 +310,8 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
   initPoll: { type: 'initPoll', round: 7, minUptimeMs: 3_000 },
   initAnswer: { type: 'initAnswer', round: 7, objection: { reason: 'unlinked', nodes: ['n3'] } },
   initAgreed: { type: 'initAgreed', voters: [{ id: 'n1', incarnation: 'a'.repeat(32) }] },
+  outline: { type: 'outline', outline },
+  forked: { type: 'forked', index: 11 },
   youForgot: { type: 'youForgot' },
   piece: { type: 'piece', bytes: Uint8Array.of(1, 2, 3), isLast: true },
   arriving: { type: 'arriving' },
@@ -317,6 +332,7 @@ export const PEER_MESSAGES: OneOfEach<PeerMessage> = {
     address: '10.0.0.3:7401',
     memberSince: 812,
     replaces: null,
+    outline,
     levelMin: 2,
     levelMax: 3,
   },

@@ -32,7 +32,7 @@ function hashOf(entry: Entry): number {
     case 'command':
       return murmur(entry.data, SEED.command);
     case 'noop':
-      return SEED.noop;
+      return SEED.noop ^ entry.termId;
     case 'membership':
       return murmur(new TextEncoder().encode(textOf(entry.membership)), SEED.membership);
   }

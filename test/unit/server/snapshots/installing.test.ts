@@ -88,7 +88,10 @@ test('a node whose log conflicts with a fetched snapshot uses the snapshot only 
   const say = (message: Message): void =>
     node.life.post({ type: 'peerMessages', peer: from, messages: [{ type: 'raft', message }] });
   const head = { from, to, readSeq: 0, sentAt: 0 };
-  const entries = Array.from({ length: 25 }, (_, i) => ({ kind: 'noop', index: i + 1, term: 2 }) as const);
+  const entries = Array.from(
+    { length: 25 },
+    (_, i) => ({ kind: 'noop', index: i + 1, term: 2, termId: 0 }) as const,
+  );
   say({ type: 'append', ...head, term: 2, prev: { index: 0, term: 0 }, entries, commit: 0 });
   const before = node.core;
   const tell = (): void => {

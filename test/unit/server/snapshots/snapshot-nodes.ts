@@ -172,6 +172,8 @@ export class SnapshotNode {
     const last = { index: this.machine.appliedIndex, term: this.term };
     this.snapshots.turn({ bytes: this.logBytes, replayMs: this.replayMs }, () => ({
       last,
+      membershipIndex: 0,
+      terms: [],
       term: this.term,
       membership: this.membership,
     }));

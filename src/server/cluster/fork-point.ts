@@ -1,0 +1,82 @@
+/**
+ * Decides from the outlines of two logs whether the history has forked, and which node must stop. Pure functions.
+ *
+ * Logs often differ without a fork: a deposed leader has entries that were never committed. A fork needs one of these
+ * proofs, none of which can occur while a majority keeps its data. Runs are written as first index@term:
+ *
+ *   proof                                               one log                other log
+ *   a term has two leaders (Election Safety)            1@1 5@2 with id 71     1@1 5@2 with id 93
+ *   both nodes have committed the differing index       1@1, 9 committed       1@1 5@2, 5 committed
+ *   one has committed it, and the other has an entry    1@1, 9 committed,      1@1 5@2
+ *   of that node's term or later (Leader Completeness)  now in term 1
+ *
+ * Each proof holds whenever the two outlines were made, so an outdated outline never causes a false alarm.
+ */
+import type { LogIndex, LogOutline, TermRun } from '../../raft/contract/types.ts';
+
+/**
+ * Returns the first index at which the two logs differ, if that is proof of a fork. Otherwise returns null, also if the
+ * outlines have no index in common.
+ */
+export function forkPoint(one: LogOutline, other: LogOutline): LogIndex | null {
+  const differing = firstDifference(one, other);
+  const contested = firstContested(one, other);
+  if (contested !== null) return Math.min(contested, differing ?? contested);
+  if (differing === null) return null;
+  return lacksCommitted(one, other, differing) || lacksCommitted(other, one, differing) ? differing : null;
+}
+
+function lacksCommitted(log: LogOutline, other: LogOutline, differing: LogIndex): boolean {
+  if (differing > other.committed) return false;
+  return differing <= log.committed || (log.terms.at(-1)?.term ?? 0) >= other.term;
+}
+
+/** Returns the first index that both outlines cover, and at which their terms differ. */
+function firstDifference(one: LogOutline, other: LogOutline): LogIndex | null {
+  const lastIndex = Math.min(one.lastIndex, other.lastIndex);
+  let [left, right] = [0, 0];
+  for (;;) {
+    const [a, b] = [one.terms[left], other.terms[right]];
+    if (a === undefined || b === undefined) return null;
+    const from = Math.max(a.from, b.from);
+    if (from > lastIndex) return null;
+    const [aEnd, bEnd] = [one.terms[left + 1]?.from ?? Infinity, other.terms[right + 1]?.from ?? Infinity];
+    if (from < Math.min(aEnd, bEnd) && a.term !== b.term) return from;
+    if (aEnd <= bEnd) left += 1;
+    else right += 1;
+  }
+}
+
+/** Returns the first index of the first term that has a different leader in each log. */
+function firstContested(one: LogOutline, other: LogOutline): LogIndex | null {
+  const byTerm = new Map(other.terms.map((run) => [run.term, run]));
+  for (const run of one.terms) {
+    const rival = byTerm.get(run.term);
+    if (rival === undefined || run.id === 0 || rival.id === 0) continue;
+    if (rival.id !== run.id) return Math.min(run.from, rival.from);
+  }
+  return null;
+}
+
+/** Whether both runs were written by the same leader. Logs that end with such runs cannot have forked. */
+export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
+  return one.term === other?.term && one.id === other.id;
+}
+
+/**
+ * Whether the node with the outline `own` must stop, after a fork at `index`. It is never true for both nodes.
+ *
+ * - If the members have changed since the fork, the side with the later change goes on. The other side is an old copy
+ *   that may have a leader of its own, because it counts the votes of an earlier membership.
+ * - Otherwise both sides have the same voters, so only one can have a leader, and that one goes on. Until exactly one
+ *   has a leader, neither stops.
+ */
+export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex): boolean {
+  const changedAt = ({ membershipIndex }: LogOutline): LogIndex =>
+    membershipIndex < index ? 0 : membershipIndex;
+  if (changedAt(own) !== changedAt(other)) return changedAt(own) < changedAt(other);
+  if (own.hasLeader !== other.hasLeader) return other.hasLeader;
+  // Both sides have changed their members at the same index, so both may keep a leader. Any fixed order decides.
+  const idOf = ({ terms }: LogOutline): number => terms.findLast(({ from }) => from <= index)?.id ?? 0;
+  return own.hasLeader && changedAt(own) > 0 && idOf(own) < idOf(other);
+}

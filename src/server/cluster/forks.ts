@@ -1,0 +1,206 @@
+/**
+ * Detects a fork: two histories under one cluster id. Older copies of data directories cause one if they form a
+ * majority together with nodes that have missed writes. No protocol can prevent that, but the histories must never mix.
+ *
+ * A node sends the outline of its log before its first Raft message, and again whenever the log's terms have changed.
+ * So the receiver can compare the histories (fork-point.ts) before it acts on a message. Members that have no link
+ * exchange outlines in join requests and their answers. After a fork is proven:
+ *
+ *   both nodes    ignore each other's messages, and raise the alarm
+ *   one of them   stops serving for good and keeps its data, until an operator decides which history goes on
+ */
+import type { LogIndex, LogOutline, MemberId, Millis, TermRun } from '../../raft/contract/types.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { Forked } from '../../storage/index.ts';
+import type { HistoryReport, PeerMessage, PlaceWanted } from '../../wire/messages/peer-protocol.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
+import type { HostClock } from '../contract/host.ts';
+import { forkPoint, isSameRun, mustStop } from './fork-point.ts';
+
+/** How long an alarm lasts after the last contact with the other history, if its node is no longer a member. */
+const ALARM_MS: Millis = 10_000;
+
+export interface Fork {
+  /** The name of the node that has another history than this one. */
+  readonly peer: string;
+  /** The first log index at which the two histories differ. */
+  readonly index: LogIndex;
+  /** The name of the node that has stopped serving; null while neither has. */
+  readonly stopped: string | null;
+  /** What has happened, and the operator's choices. */
+  readonly message: string;
+}
+
+export interface ForksOptions {
+  /** This node's name. */
+  readonly self: string;
+  /** The fork because of which this node has stopped; null if it has not. */
+  readonly forked: Forked | null;
+  readonly clock: Pick<HostClock, 'now'>;
+  /** Returns the Raft core; null while the log is not open. */
+  readonly raft: () => Pick<Raft, 'lastRun' | 'outline'> | null;
+  readonly isMember: (name: string) => boolean;
+  /** Sends a message on the link to `peer`, even if that peer has another history. */
+  readonly send: (peer: MemberId, message: PeerMessage) => void;
+  /** Called when this node must stop. */
+  readonly stop: (forked: Forked) => void;
+  /** Called once for each new or changed alarm. */
+  readonly alarm: (fork: Fork) => void;
+}
+
+interface Link {
+  /** The peer's latest report; null until the first. */
+  heard: HistoryReport | null;
+  /** The last run of the outline that was last sent on this link. */
+  told: TermRun | null;
+  isForked: boolean;
+}
+
+export class Forks {
+  readonly #options: ForksOptions;
+  readonly #links = new Map<MemberId, Link>();
+  readonly #alarms = new Map<string, { readonly fork: Fork; readonly heardAt: Millis }>();
+
+  constructor(options: ForksOptions) {
+    this.#options = options;
+  }
+
+  /** The alarms of this node: one for each node that is known to have another history. */
+  get list(): readonly Fork[] {
+    const { self, forked } = this.#options;
+    if (forked !== null) return [forkOf(self, { ...forked, stopped: self })];
+    return [...this.#alarms.values()].map(({ fork }) => fork);
+  }
+
+  /** What this node can tell about its history now; null while its log is not open. */
+  get #report(): HistoryReport | null {
+    const { forked } = this.#options;
+    if (forked !== null) return { type: 'forked', index: forked.index };
+    const { outline } = this;
+    return outline === null ? null : { type: 'outline', outline };
+  }
+
+  get outline(): LogOutline | null {
+    return this.#options.raft()?.outline(this.#options.clock.now()) ?? null;
+  }
+
+  /** Logs the alarm of a node that has stopped. */
+  start(): void {
+    for (const fork of this.list) this.#options.alarm(fork);
+  }
+
+  linkUp(peer: MemberId): void {
+    this.#links.set(peer, { heard: null, told: null, isForked: false });
+    this.#tell(peer);
+  }
+
+  linkDown(peer: MemberId): void {
+    this.#links.delete(peer);
+  }
+
+  /** Sends this node's outline if the peer does not have its current terms. Call it before every other message. */
+  beforeSend(peer: MemberId): void {
+    const link = this.#links.get(peer);
+    const run = this.#options.raft()?.lastRun;
+    if (link !== undefined && run !== undefined && link.told !== run) this.#tell(peer);
+  }
+
+  /** Takes the reports out of a peer's messages. Returns whether the peer has another history than this node. */
+  isForked(peer: MemberId, messages: readonly PeerMessage[]): boolean {
+    const link = this.#links.get(peer);
+    if (link === undefined) return false;
+    const report = messages.findLast(isReport);
+    link.heard = report ?? link.heard;
+    if (link.heard === null) return false;
+    const wasForked = link.isForked;
+    // This node's own log changes too, so an earlier report is compared again.
+    link.isForked = this.#judge(nameOf(peer), link.heard, report !== undefined);
+    if (link.isForked && !wasForked) this.#tell(peer);
+    if (!link.isForked && report !== undefined && this.#options.raft() !== null)
+      this.#alarms.delete(nameOf(peer));
+    return link.isForked;
+  }
+
+  /**
+   * Answers the join request of a member of this cluster, unless both nodes have the same history; then returns null.
+   * The ordinary answers tell the sender to adopt a membership or to give up its data, so they need that certainty.
+   */
+  answer({ nodeId, memberSince, outline }: PlaceWanted): PeerMessage | null {
+    if (memberSince === null) return null;
+    const report = this.#report;
+    if (report === null || outline === null)
+      return { type: 'refuse', code: 'NO_QUORUM', message: 'the histories cannot be compared yet' };
+    return this.#judge(nodeId, { type: 'outline', outline }, true) ? report : null;
+  }
+
+  /** Judges the report with which a peer has answered this node's join request. */
+  met(name: string, report: HistoryReport): void {
+    this.#judge(name, report, true);
+  }
+
+  /**
+   * Repeats this node's report to the peers of another history, because one side may have gained or lost its leader.
+   * Also ends the alarms that are over. Call it periodically.
+   */
+  look(): void {
+    for (const [peer, { isForked }] of this.#links) if (isForked) this.#tell(peer);
+    const agreeing = [...this.#links].flatMap(([peer, link]) =>
+      link.heard === null || link.isForked ? [] : nameOf(peer),
+    );
+    const now = this.#options.clock.now();
+    for (const [name, { heardAt }] of this.#alarms) {
+      // A member that has merely been switched off still has the other history.
+      const isOver = agreeing.includes(name) || !this.#options.isMember(name);
+      if (isOver && now - heardAt > ALARM_MS) this.#alarms.delete(name);
+    }
+  }
+
+  #tell(peer: MemberId): void {
+    const [link, report] = [this.#links.get(peer), this.#report];
+    if (link === undefined || report === null) return;
+    link.told = this.#options.raft()?.lastRun ?? null;
+    this.#options.send(peer, report);
+  }
+
+  /** Only a report that has just arrived (`isFresh`) may stop this node, because it says who has a leader now. */
+  #judge(peer: string, report: HistoryReport, isFresh: boolean): boolean {
+    if (this.#options.forked !== null) return true;
+    if (report.type === 'forked') {
+      this.#raise({ peer, index: report.index, stopped: peer });
+      return true;
+    }
+    const raft = this.#options.raft();
+    if (raft === null || isSameRun(raft.lastRun, report.outline.terms.at(-1))) return false;
+    const own = raft.outline(this.#options.clock.now());
+    const index = forkPoint(own, report.outline);
+    if (index === null) return false;
+    if (isFresh && mustStop(own, report.outline, index)) this.#options.stop({ peer, index });
+    else this.#raise({ peer, index, stopped: null });
+    return true;
+  }
+
+  #raise(facts: Omit<Fork, 'message'>): void {
+    const fork = forkOf(this.#options.self, facts);
+    const isNew = this.#alarms.get(fork.peer)?.fork.message !== fork.message;
+    this.#alarms.set(fork.peer, { fork, heardAt: this.#options.clock.now() });
+    if (isNew) this.#options.alarm(fork);
+  }
+}
+
+function isReport(message: PeerMessage): message is HistoryReport {
+  return message.type === 'outline' || message.type === 'forked';
+}
+
+function forkOf(self: string, facts: Omit<Fork, 'message'>): Fork {
+  const { peer, index, stopped } = facts;
+  const cause = 'an older copy of a data directory was put back';
+  const message =
+    stopped === null
+      ? `the history has forked at index ${index}: ${self} and ${peer} have different entries from there on, because ${cause}. ` +
+        'They ignore each other. One side stops as soon as the other has a leader, and then says what to do'
+      : `the history has forked at index ${index}: ${stopped} has other entries from there on than the cluster, because ${cause}. ` +
+        `${stopped} has stopped serving and keeps its data. End its process, and save the data: ` +
+        `quorate snapshot save ${stopped}.snapshot --data DIR. To go on without these entries, empty DIR and start ${stopped}. ` +
+        'To go back to them instead, stop all nodes and restore that file (docs/operations.md#the-history-has-forked)';
+  return { ...facts, message };
+}

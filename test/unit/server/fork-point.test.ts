@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest';
+
+import type { LogOutline } from '../../../src/raft/contract/types.ts';
+import { forkPoint, mustStop } from '../../../src/server/cluster/fork-point.ts';
+
+/** `runs` are written as `FROM@TERM` or `FROM@TERM#ID`. The id is the term unless it is given. */
+function log(runs: string, lastIndex: number, committed: number, more: Partial<LogOutline> = {}): LogOutline {
+  const terms = runs.split(' ').map((run) => {
+    const [from = 0, term = 0, id = term] = run.split(/[@#]/u).map(Number);
+    return { from, term, id };
+  });
+  const term = terms.at(-1)?.term ?? 0;
+  return { term, terms, lastIndex, committed, membershipIndex: 0, hasLeader: false, ...more };
+}
+
+test.each<readonly [string, LogOutline, LogOutline, number | null]>([
+  ['one is a prefix of the other', log('1@1', 4, 4), log('1@1 5@2', 9, 9), null],
+  ['a deposed leader has uncommitted entries', log('1@1', 9, 4), log('1@1 5@2', 9, 9), null],
+  [
+    'an entry of an earlier term was committed later (Raft, figure 8)',
+    log('1@1 2@2', 2, 2, { term: 4 }),
+    log('1@1 2@3', 3, 1),
+    null,
+  ],
+  ['the outlines have no index in common', log('1@1', 4, 4), log('50@7', 60, 60), null],
+  ['the id of a term is unknown', log('3@1#0', 9, 9), log('1@1#7', 9, 9), null],
+  ['both have committed other entries', log('1@1 8@5', 9, 9), log('1@1 5@2', 5, 5), 5],
+  ['a new leader lacks committed entries', log('1@1', 9, 9), log('1@1 5@2', 5, 4), 5],
+  ['a term has two leaders', log('1@1 5@2#71', 9, 4), log('1@1 5@2#93', 5, 4), 5],
+  ['a term has two leaders, after other entries', log('1@1 7@2#71', 9, 4), log('1@1 5@2#93', 9, 4), 5],
+  ['one outline begins after the other', log('1@1 5@2', 30, 30), log('20@3', 40, 40), 20],
+])('two nodes agree on whether and where the history has forked if %s', (_name, one, other, index) => {
+  expect(forkPoint(one, other)).toBe(index);
+  expect(forkPoint(other, one)).toBe(index);
+});
+
+const side = (id: number, hasLeader: boolean, membershipIndex: number): LogOutline =>
+  log(`1@1 5@2#${id}`, 20, 20, { hasLeader, membershipIndex });
+
+test.each<readonly [string, LogOutline, LogOutline]>([
+  ['has no leader', side(9, false, 3), side(7, true, 3)],
+  ['has no leader, and knows a later membership from before the fork', side(9, false, 4), side(7, true, 3)],
+  ['leads an earlier membership, although the other has no leader yet', side(9, true, 0), side(7, false, 8)],
+  [
+    'has changed its members at the same index, and has the lower term id',
+    side(7, true, 8),
+    side(9, true, 8),
+  ],
+])('the node stops that %s', (_name, loser, winner) => {
+  expect(mustStop(loser, winner, 5)).toBe(true);
+  expect(mustStop(winner, loser, 5)).toBe(false);
+});
+
+test.each([true, false])('with the same members and hasLeader %s on both sides, neither stops yet', (has) => {
+  expect(mustStop(side(7, has, 3), side(9, has, 3), 5)).toBe(false);
+  expect(mustStop(side(9, has, 3), side(7, has, 3), 5)).toBe(false);
+});
