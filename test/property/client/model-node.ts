@@ -43,6 +43,7 @@ export function answerTo(request: RequestMessage): ServerMessage {
   if (request.type === 'write') {
     return { type: 'written', id, term: 1, reply: { type: 'put', revision: 2, previous: null } };
   }
-  const result = { type: 'get', records: [null] } as const;
+  const keys = request.query.type === 'get' ? request.query.keys : [];
+  const result = { type: 'get', records: keys.map(() => null) } as const;
   return { type: 'answer', id, term: 1, revision: 2, level: levelOf(request.level), ageMs: 0, result };
 }

@@ -203,15 +203,14 @@ export class Run {
     for (const connection of output.hangUps)
       this.#nodes.find((each) => each.connection === connection)?.reset();
     this.#answerDials(output);
-    this.#answerPings();
+    this.#answerAtOnce();
   }
 
-  readonly #pings: ModelNode[] = [];
+  /** The answers to what the engine sends by itself: pings, and the read of the revision after an outage. */
+  readonly #answers: (readonly [ModelNode, ServerMessage])[] = [];
 
-  #answerPings(): void {
-    for (let node = this.#pings.pop(); node !== undefined; node = this.#pings.pop()) {
-      this.#say(node, { type: 'pong', nonce: 1 });
-    }
+  #answerAtOnce(): void {
+    for (let next = this.#answers.pop(); next !== undefined; next = this.#answers.pop()) this.#say(...next);
   }
 
   #answerDials({ dials }: Output): void {
@@ -238,14 +237,17 @@ export class Run {
         node.welcomed = true;
         return this.#say(node, node.welcome(this.#topology(), this.#inFlightMax));
       case 'ping':
-        this.#pings.push(node);
+        this.#answers.push([node, { type: 'pong', nonce: 1 }]);
         return;
       case 'cancel':
         node.open.delete(message.id);
         return;
       case 'write':
-      case 'read':
         return this.#take(node, message);
+      case 'read':
+        if (message.query.type !== 'get' || message.query.keys.length > 0) return this.#take(node, message);
+        this.#answers.push([node, answerTo(message)]);
+        return;
       case 'watch':
       case 'credit':
       case 'askProgress':

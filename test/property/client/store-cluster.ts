@@ -177,8 +177,9 @@ export class StoreCluster {
       case 'ping':
         return this.#say(node, { type: 'pong', nonce: message.nonce });
       case 'read': {
-        const result = { type: 'get', records: [null] } as const;
-        const facts = { term: 1, revision: 1, level: levelOf(message.level), ageMs: 0 };
+        const keys = message.query.type === 'get' ? message.query.keys : [];
+        const result = { type: 'get', records: keys.map(() => null) } as const;
+        const facts = { term: 1, revision: this.#machine.revision, level: levelOf(message.level), ageMs: 0 };
         return this.#say(node, { type: 'answer', id: message.id, ...facts, result });
       }
       case 'write':
