@@ -49,7 +49,7 @@ export function notReady(status: Readiness, maxLagMs: number | null): string | n
  */
 export function hasVote(raft: Pick<Raft, 'status' | 'membershipAt'>): boolean {
   const { id, membership, committed } = raft.status();
-  const { voters, outgoing } = raft.membershipAt(committed);
+  const { voters, outgoing } = raft.membershipAt(committed).membership;
   const isSettled = voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));
   return isSettled && membership.voters.includes(id);
 }
