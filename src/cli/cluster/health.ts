@@ -13,7 +13,9 @@ export function unhealthy(report: ClusterReport): string | null {
   const [fork] = forksIn(statusesOf(report.nodes));
   if (fork !== undefined) return `HISTORY_FORKED: ${fork.message}`;
   const down = downIn(nodes);
-  if (leader === null) return leaderOutOfReach(report) ?? leaderless(down);
+  const unfounded = awaitingInit(report);
+  if (unfounded !== null) return unfounded;
+  if (leader === null) return leaderOutOfReach(report) ?? `${leaderless(down)}${emptyIn(nodes)}`;
   const contested = contestedIn(nodes);
   if (contested.length > 0) return `two processes run as ${contested.join(', ')}: stop one of them`;
   if (down.length > 0) return `not reachable: ${down.join(', ')}`;
@@ -30,6 +32,22 @@ export function unhealthy(report: ClusterReport): string | null {
     damageOf(statuses) ??
     lackOfSpace(statuses)
   );
+}
+
+/** Returns the two things that it can mean if all nodes that answer are empty and know of no cluster; otherwise null. */
+export function awaitingInit(report: ClusterReport): string | null {
+  const statuses = statusesOf(report.nodes);
+  if (!statuses.every(({ awaitsInit }) => awaitsInit === true)) return null;
+  const down = downIn(report.nodes);
+  return (
+    `empty and without a cluster: ${statuses.map(({ id }) => id).join(', ')}${down.length === 0 ? '' : `; not reachable: ${down.join(', ')}`}. ` +
+    'For a new cluster, run quorate init once. If they have lost their data, do not run it: start the other members, or restore a backup'
+  );
+}
+
+function emptyIn(nodes: readonly NodeReport[]): string {
+  const ids = statusesOf(nodes).flatMap(({ id, clusterId }) => (clusterId === null ? id : []));
+  return ids.length === 0 ? '' : `; without data: ${ids.join(', ')} (quorate doctor says what to do)`;
 }
 
 /** Returns why the cluster accepts no writes at the moment, or null if it does. */

@@ -20,6 +20,10 @@ export const CAUSES = {
     level: 'critical',
     meaning: 'Nodes have different histories, because an older copy of a directory was put back.',
   },
+  'not-founded': {
+    level: 'critical',
+    meaning: 'All nodes that answer are empty and know of no cluster: they are new, or have lost their data.',
+  },
   'no-quorum': {
     level: 'critical',
     meaning: 'Fewer than a majority of the nodes are available, so there are no writes.',

@@ -1,4 +1,6 @@
 /** `doctor`: lists what is wrong with a cluster, the worst first, each with a command that helps. */
+import { INIT_MIN_UPTIME_MS } from '../../server/cli-exports.ts';
+import { awaitingInit } from '../cluster/health.ts';
 import { votersIn } from '../cluster/status.ts';
 import type { ClusterReport } from '../cluster/status.ts';
 import { ONE_CLUSTER, twoClusters } from '../cluster/two-clusters.ts';
@@ -45,6 +47,13 @@ export function examine(report: ClusterReport): readonly Finding[] {
     const command = `systemctl stop quorate   # ${ONE_CLUSTER}`;
     return [{ cause: 'two-clusters', nodes, what: conflict, command }];
   }
+  const unfounded = awaitingInit(report);
+  if (unfounded !== null) {
+    const nodes = report.nodes.flatMap(({ status }) => status?.id ?? []);
+    return [
+      { cause: 'not-founded', nodes, what: unfounded, command: 'quorate init   # only for a new cluster' },
+    ];
+  }
   const patient = patientOf(report);
   return worstFirst(CHECKS.flatMap((check) => check(patient)));
 }
@@ -83,7 +92,9 @@ export async function diagnose(
 }
 
 function isSettled(report: ClusterReport): boolean {
-  return patientOf(report).present.every(({ facts }) => facts.uptimeMs >= threshold('settledMs'));
+  // Empty nodes need no time to settle beyond that in which an existing cluster greets them.
+  const settledMs = awaitingInit(report) === null ? threshold('settledMs') : INIT_MIN_UPTIME_MS;
+  return patientOf(report).present.every(({ facts }) => facts.uptimeMs >= settledMs);
 }
 
 function nameOf({ cause, nodes }: Finding): string {

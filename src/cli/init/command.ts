@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { INIT_MIN_UPTIME_MS } from '../../server/cli-exports.ts';
 import {
   addEndpointsFlag,
   addOutputFlag,
@@ -38,7 +39,7 @@ const INIT_HELP = `
 Do not run it for a node that has lost its data, which rejoins by itself, or after snapshot restore. Do not put it into
 a service, a job or a hook: if nodes lose their data while the other members are unreachable, it founds a second cluster.
 
-It waits until every node has run for 3 s, so that the members of an existing cluster can reach them first. With TLS it
+It waits until every node has run for ${INIT_MIN_UPTIME_MS / 1_000} s, so that the members of an existing cluster can reach them first. With TLS it
 needs a client certificate; an access token is not enough.
 
 Exit codes: 0 founded now or before, 4 an empty node knows of an existing cluster (INIT_REFUSED), 5 a node is missing

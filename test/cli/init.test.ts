@@ -1,0 +1,187 @@
+/** Tests `quorate init` on real processes. test/process/second-cluster.test.ts has the nodes that lose their data. */
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+
+import { startArgs } from '../../scripts/harness/local-node.mjs';
+import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { lineFor, newToken } from '../../src/server/access/tokens.ts';
+import { type Cluster, type LocalNode, planCluster } from '../support/cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
+import { type Ended, quorate, Running } from './cli-process.ts';
+
+const BOTH_CASES =
+  /For a new cluster, run quorate init once\. If (this node has|they have) lost (its|their) data, do not run it/;
+const LONG = { tags: ['long'] };
+
+async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<Ended> {
+  return await quorate([...line, '--endpoints', nodes.map(({ client }) => client).join()]);
+}
+
+/** Waits until the nodes have opened their empty directories. */
+async function waiting(nodes: readonly LocalNode[]): Promise<void> {
+  for (const node of nodes)
+    await waitFor(`${node.id} waits`, async () => (await node.status()).awaitsInit || undefined);
+}
+
+/** Sends `init` without the wait for greetings, which the command line has. */
+async function initAtOnce({ client }: LocalNode, timeoutMs = 20_000): Promise<Response> {
+  const headers = { 'quorate-request': '1' };
+  return await fetch(`http://${client}/v1/init?minUptimeMs=0&timeoutMs=${timeoutMs}`, {
+    method: 'POST',
+    headers,
+  });
+}
+
+async function clusterIds({ nodes }: Cluster): Promise<readonly (string | null)[]> {
+  return [...new Set(await Promise.all(nodes.map(async (node) => (await node.status()).clusterId)))];
+}
+
+test('empty nodes wait and print both cases, two inits at once found one cluster, and a third changes nothing', async () => {
+  await using cluster = await planCluster();
+  const { nodes } = cluster;
+  for (const node of nodes) node.launch();
+  await waiting(nodes);
+  for (const { log, client } of nodes) {
+    expect(log.join('\n')).toMatch(BOTH_CASES);
+    expect(await (await fetch(`http://${client}/readyz`)).text()).toMatch(BOTH_CASES);
+    // A web page can send this request.
+    expect((await fetch(`http://${client}/v1/init?minUptimeMs=0`, { method: 'POST' })).status).toBe(403);
+  }
+  const [status, doctor, get] = await Promise.all([
+    at(nodes, 'status', '--check'),
+    at(nodes, 'doctor'),
+    at(nodes, 'get', 'a', '--timeout', '1s'),
+  ]);
+  for (const { code, out, err } of [status, doctor]) {
+    expect(code).not.toBe(0);
+    expect(out + err).toMatch(BOTH_CASES);
+  }
+  expect(get).toMatchObject({ code: 5, err: expect.stringMatching(BOTH_CASES) });
+  expect(await clusterIds(cluster)).toEqual([null]);
+
+  const both = await Promise.all(nodes.slice(1).map((node) => at([node], 'init', '-o', 'json')));
+  await cluster.wholeAgain();
+  const [clusterId, ...others] = await clusterIds(cluster);
+  expect(others).toEqual([]);
+  for (const { code, out } of both)
+    expect({ code, ...JSON.parse(out) }).toMatchObject({ code: 0, clusterId });
+  expect(both.map(({ out }) => JSON.parse(out).isNew)).toContain(true);
+  expect(await at(nodes, 'init')).toMatchObject({
+    code: 0,
+    out: `cluster ${clusterId} exists already; nothing was changed\n`,
+  });
+});
+
+test(
+  'init names a node that is missing or has another list of peers, and founds nothing later',
+  LONG,
+  async () => {
+    await using cluster = await planCluster();
+    const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+    for (const node of [n1, n2]) node.launch();
+    await waiting([n1, n2]);
+    expect(await at([n2], 'init', '--timeout', '1s')).toMatchObject({
+      code: 5,
+      err: expect.stringMatching(
+        /^error\[NOT_FOUNDED\]: no cluster was founded: n2 is not connected to n3\nhint: start/,
+      ),
+    });
+
+    n3.launch(startArgs(n3, 'test', `n2=${n2.peer},n3=${n3.peer}`));
+    await waiting([n3]);
+    expect((await at([n2], 'init', '--timeout', '2s')).err).toContain(
+      'n3 has the voters n2, n3; n2 has n1, n2, n3',
+    );
+    expect((await at([n1, n3], 'init')).err).toContain(
+      'the lists of peers differ: n1 has n1, n2, n3; n3 has n2, n3',
+    );
+
+    await n3.kill9();
+    n3.launch();
+    await waitFor('n3 is connected', async () =>
+      (await n1.status()).waitingFor.includes('Not connected') ? undefined : true,
+    );
+    expect(await (await initAtOnce(n3, 0)).json()).not.toHaveProperty('clusterId');
+    expect(await clusterIds(cluster)).toEqual([null]);
+  },
+);
+
+test('init waits for a single node that starts after it', LONG, async () => {
+  await using cluster = await planCluster({ nodes: 1 });
+  await using init = new Running(['init', '--endpoints', cluster.endpoints]);
+  cluster.node('n1').launch();
+  expect(await init.ended).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^founded cluster \w{32}\n$/),
+    err: '',
+  });
+  expect(await cluster.node('n1').status()).toMatchObject({ role: 'leader', awaitsInit: false });
+});
+
+test(
+  'with TLS, init needs a certificate with the right all, and is recorded in the audit trail',
+  LONG,
+  async () => {
+    await using cluster = await planCluster({ nodes: 1, tls: true });
+    const node = cluster.node('n1');
+    const { folder, clientKeys } = cluster.backend;
+    const [tokens = '', rules = '', trail = ''] = ['tokens', 'rules', 'trail'].map((name) =>
+      path.join(folder, name),
+    );
+    const token = newToken();
+    await writeFile(tokens, lineFor('ci', token));
+    await writeFile(rules, 'token:ci all\ncert:client all\ncert:viewer observe\n');
+    const certs = path.join(folder, 'certs');
+    await quorate(['certs', '--output', certs, '--clients', 'viewer,ci']);
+    await Promise.all(['tls.crt', 'tls.key'].map((name) => rm(path.join(certs, 'ci', name))));
+    node.launch([...node.args, '--access-tokens', tokens, '--access-rules', rules, '--audit-file', trail]);
+    await waiting([node]);
+
+    const withCa = ['init', '--tls', path.join(certs, 'ci')];
+    expect((await at([node], ...withCa)).err).toContain('error[UNAUTHENTICATED]');
+    expect((await at([node], ...withCa, '--access-token', token)).err).toMatch(
+      /PERMISSION_DENIED.*token is not enough/,
+    );
+    expect((await at([node], 'init', '--tls', path.join(certs, 'viewer'))).err).toContain(
+      'error[PERMISSION_DENIED]',
+    );
+    expect(await clusterIds(cluster)).toEqual([null]);
+    expect(await at([node], 'init', '--tls', clientKeys ?? '')).toMatchObject({ code: 0 });
+    await node.stop();
+    const records = (await readFile(trail, 'utf8'))
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    expect(records.filter(({ operation }) => operation === 'init')).toMatchObject([
+      { caller: 'token:ci', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
+      { caller: 'cert:viewer', outcome: 'not-applied', code: 'PERMISSION_DENIED' },
+      { caller: 'cert:client', outcome: 'applied' },
+    ]);
+  },
+);
+
+test.for([
+  { id: 'n1', when: 'before', loses: false },
+  { id: 'n1', when: 'after', loses: false },
+  { id: 'n1', when: 'after', loses: true },
+  { id: 'n3', when: 'before', loses: true },
+] as const)(
+  'repeating init finishes it when $id has crashed $when it synced the cluster id (loses its directory: $loses)',
+  { tags: ['long', 'cc'] },
+  async ({ id, when, loses }) => {
+    await using cluster = await planCluster(withFaults({ nodes: 3 }));
+    const victim = cluster.node(id);
+    for (const node of cluster.nodes) node.launch();
+    await waiting(cluster.nodes);
+    // The first sync is that of the new identity file, the second that of its folder after the file was renamed.
+    await cluster.crashAtSync(victim, when === 'before' ? 1 : 2, when);
+    await initAtOnce(victim).catch(() => null);
+    await victim.exit;
+    if (loses) await rm(victim.dataDir, { recursive: true });
+    victim.launch();
+    await waitFor('init succeeds', async () => (await initAtOnce(cluster.node('n2'))).ok || undefined);
+    await cluster.wholeAgain();
+    expect(await clusterIds(cluster)).toEqual([expect.any(String)]);
+  },
+);

@@ -1,0 +1,152 @@
+/** Nodes that have lost their data never found a second cluster, whatever their `--peers` lists. */
+import { rm } from 'node:fs/promises';
+import { expect, test } from 'vitest';
+
+import { startArgs } from '../../scripts/harness/local-node.mjs';
+import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { QuorateError } from '../../src/client/index.ts';
+import { type Ended, quorate } from '../cli/cli-process.ts';
+import { type Cluster, type LocalNode, planCluster } from '../support/cluster.ts';
+
+const LONG = { tags: ['long'] };
+
+/** A cluster that was founded by some of its nodes. Their `--peers` still lists only the founders. */
+class Grown {
+  readonly cluster: Cluster;
+  readonly founders: readonly LocalNode[];
+  readonly added: readonly LocalNode[];
+
+  constructor(cluster: Cluster, founders: readonly string[]) {
+    this.cluster = cluster;
+    this.founders = founders.map((id) => cluster.node(id));
+    this.added = cluster.nodes.filter(({ id }) => !founders.includes(id));
+  }
+
+  async start(): Promise<void> {
+    this.launchFounders();
+    await Promise.all(this.founders.map((node) => node.ready()));
+    for (const node of this.added) node.launch();
+    for (const node of this.added) {
+      expect(await at(this.founders, 'member', 'add', node.id)).toMatchObject({ code: 0 });
+      await node.ready();
+    }
+    await using db = await this.cluster.connect();
+    await db.put('before', 'kept');
+    await this.cluster.wholeAgain();
+  }
+
+  launchFounders(): void {
+    const peers = this.founders.map(({ id, peer }) => `${id}=${peer}`).join();
+    for (const node of this.founders) node.launch(startArgs(node, 'test', peers));
+  }
+
+  async emptyFounders(): Promise<void> {
+    await Promise.all(this.founders.map((node) => node.kill9()));
+    await Promise.all(this.founders.map(({ dataDir }) => rm(dataDir, { recursive: true })));
+  }
+
+  /** Returns what ten new clients with all addresses read: the value, `absent`, or `error`. */
+  async reads(): Promise<readonly string[]> {
+    const read = async (): Promise<string> => {
+      await using db = await this.cluster.connect({ timeoutMs: 1_500, lazy: true });
+      return (await db.get('before'))?.text() ?? 'absent';
+    };
+    const failed = (error: unknown): string => (QuorateError.is(error) ? 'error' : String(error));
+    return [...new Set(await Promise.all(Array.from({ length: 10 }, () => read().catch(failed))))];
+  }
+}
+
+async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<Ended> {
+  return await quorate([...line, '--endpoints', nodes.map(({ client }) => client).join()]);
+}
+
+async function opened(nodes: readonly LocalNode[]): Promise<void> {
+  for (const node of nodes) {
+    await waitFor(`${node.id} has opened its directory`, async () => {
+      const { waitingFor } = await node.status();
+      return waitingFor === 'opening the data directory' ? undefined : true;
+    });
+  }
+}
+
+test.for(['n1', 'n3'])(
+  'the only founder %s loses its data, and rejoins although it lists only itself',
+  LONG,
+  async (id) => {
+    await using cluster = await planCluster();
+    const grown = new Grown(cluster, [id]);
+    await grown.start();
+    const founder = cluster.node(id);
+    const { clusterId } = await founder.status();
+    await grown.emptyFounders();
+    grown.launchFounders();
+    // The operator makes the mistake at once. If the machine is slow, the node has rejoined before init ends.
+    const init = at([founder], 'init');
+    await opened([founder]);
+    expect([clusterId, null]).toContain((await founder.status()).clusterId);
+    expect(await grown.reads()).not.toContain('absent');
+    const { out, err } = await init;
+    expect(out + err).toMatch(/^error\[INIT_REFUSED\]|nothing was changed/);
+
+    await founder.ready();
+    expect((await founder.status()).clusterId).toBe(clusterId);
+    expect(await grown.reads()).not.toContain('absent');
+    expect((await (await cluster.connect({ only: [founder] })).get('before'))?.text()).toBe('kept');
+  },
+);
+
+async function staysDown(size: number, founders: readonly string[]): Promise<void> {
+  await using cluster = await planCluster({ nodes: size });
+  const grown = new Grown(cluster, founders);
+  await grown.start();
+  await grown.emptyFounders();
+  grown.launchFounders();
+  const inits = Promise.all(grown.founders.map((node) => at([node], 'init')));
+  await opened(grown.founders);
+  expect(await grown.reads()).toEqual(['error']);
+  for (const { code, err } of await inits)
+    expect({ code, err }).toEqual({ code: 4, err: expect.stringContaining('INIT_REFUSED') });
+  for (const node of grown.founders)
+    expect(await node.status()).toMatchObject({ clusterId: null, awaitsInit: false });
+
+  for (const nodes of [cluster.nodes, grown.founders]) {
+    const { code, out, err } = await at(nodes, 'doctor');
+    expect(code).not.toBe(0);
+    expect(out + err).not.toContain('For a new cluster');
+  }
+}
+
+test('the only founder of two nodes loses its data: it serves nothing, and refuses init', async () => {
+  await staysDown(2, ['n2']);
+});
+
+test.for([[['n1', 'n2', 'n3']], [['n3', 'n4', 'n5']]] as const)(
+  'the founders %j of five nodes lose their data: they serve nothing, and refuse init',
+  LONG,
+  async ([founders]) => {
+    await staysDown(5, founders);
+  },
+);
+
+test(
+  'while the other members are down, an empty founder waits, and init with all addresses is refused',
+  LONG,
+  async () => {
+    await using cluster = await planCluster();
+    const grown = new Grown(cluster, ['n2']);
+    await grown.start();
+    await Promise.all(grown.added.map((node) => node.kill9()));
+    await grown.emptyFounders();
+    grown.launchFounders();
+    await opened(grown.founders);
+    expect(await at(cluster.nodes, 'init', '--timeout', '1s')).toMatchObject({
+      code: 5,
+      err: expect.stringContaining('n2 has only the peers n2, and further endpoints do not answer'),
+    });
+    expect(await grown.reads()).toEqual(['error']);
+
+    await cluster.startAll();
+    await cluster.node('n2').ready();
+    expect((await (await cluster.connect({ only: grown.founders })).get('before'))?.text()).toBe('kept');
+  },
+);
