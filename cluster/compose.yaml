@@ -34,7 +34,7 @@ services:
     command: [certs, --output, /certs, --names, "localhost,127.0.0.1", --peers, *peers]
     volumes: [certs:/certs]
 
-  # `docker-compose run --rm quorate status`
+  # `docker-compose run --rm quorate status`. A person runs `init` in this way, once: no service may repeat it.
   quorate:
     image: quorate
     profiles: [commands]

@@ -33,7 +33,10 @@ await run('docker', ['volume', 'create', ...LABELLED, `${RUN}-certs`]);
 const peers = [...FOUNDERS, NEWCOMER].map((pod) => `${pod}=${pod}.quorate-peers:7401`).join();
 await quorate('certs', '--output', '/certs', '--peers', peers, '--names', 'quorate');
 
-await Promise.all(FOUNDERS.map(startPod));
+await Promise.all([
+  ...FOUNDERS.map(startPod),
+  quorate('init', '--endpoints', 'quorate-0.quorate-peers:7400'),
+]);
 await quorate('put', 'kept', 'yes');
 report('three pods found a cluster');
 

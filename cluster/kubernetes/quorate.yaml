@@ -42,7 +42,8 @@ metadata:
 spec:
   serviceName: quorate-peers
   replicas: 3
-  # A new cluster begins when all nodes have met, so they start together. Updates restart one after the other.
+  # No pod is ready before `quorate init`, which needs all of them, so they start together.
+  # Updates restart one after the other.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: quorate }
@@ -129,7 +130,8 @@ spec:
             volumeAttributes:
               csi.cert-manager.io/issuer-name: quorate
               csi.cert-manager.io/common-name: ${POD_NAME}
-              csi.cert-manager.io/dns-names: quorate,${POD_NAME}.quorate-peers,quorate.${POD_NAMESPACE}.svc
+              # localhost is for `kubectl port-forward`.
+              csi.cert-manager.io/dns-names: quorate,localhost,${POD_NAME}.quorate-peers,quorate.${POD_NAMESPACE}.svc
               csi.cert-manager.io/key-usages: server auth,client auth
               csi.cert-manager.io/fs-group: "10001"
   volumeClaimTemplates:

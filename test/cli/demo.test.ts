@@ -250,3 +250,20 @@ test('keeps the folder given with --data, and can start from it again', { tags: 
     await rm(folder, { recursive: true });
   }
 });
+
+test('founds no second cluster in a folder whose nodes have lost their data', {
+  tags: ['long'],
+}, async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'quorate-demo-emptied-'));
+  try {
+    const args = ['demo', '--data', folder, '--nodes', '1', '--port', String(await freeBase(1))];
+    expect(await quorate(args, { input: 'put kept value' })).toMatchObject({ code: 0 });
+    await rm(path.join(folder, 'n1'), { recursive: true });
+    await using demo = new Running([...args, '--no-shell']);
+    await demo.logs(/n1: this node is empty/);
+    demo.signal('SIGTERM');
+    expect(await demo.ended).toMatchObject({ code: 0, out: '' });
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});

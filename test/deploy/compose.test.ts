@@ -29,6 +29,7 @@ test('the compose file starts three healthy nodes with TLS', async () => {
   });
   try {
     await compose('up', '--detach');
+    await compose('run', '--rm', '-T', 'quorate', 'init');
     await compose('run', '--rm', '-T', 'quorate', 'put', 'greeting', 'hello', '--timeout', '30s');
     await waitFor('three healthy nodes', async () => {
       const filter = ['--filter', `label=${LABEL}=${project}`, '--filter', 'health=healthy'];

@@ -26,6 +26,7 @@ test('a node runs as a systemd service, and is restarted unless only an operator
   await machine.run(`echo '${JSON.stringify(SETTINGS)}' >node.json`);
   await machine.run(commandsIn(PAGE, 'Install'));
   expect(await machine.run('systemd-analyze verify quorate.service 2>&1')).toBe('');
+  await machine.run(`${CLIENT} quorate init`);
   await machine.run(`${CLIENT} quorate put kept yes --timeout 30s`);
   const pid = await machine.property('MainPID');
   // The limit for open files must not exceed that of this container.

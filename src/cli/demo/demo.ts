@@ -15,7 +15,7 @@ import { assertPortsFree, planNodes } from './ports.ts';
 import { Shell } from './shell.ts';
 
 const NODES = 3;
-/** If the nodes are not ready after this time, the demo prints what they wait for. */
+/** While nodes are not ready, the demo prints at this interval what they newly wait for. */
 const SLOW_START_MS = 3_000;
 
 export async function demo(flags: DemoFlags, io: Io): Promise<ExitCode> {
@@ -62,15 +62,20 @@ async function start(cluster: DemoCluster, folder: DemoFolder, say: (line: strin
     await cluster.startNew();
     return await writeMarker(folder.path, { nodes: cluster.nodes.length, isFounded: true });
   }
+  const said = new Set<string>();
   const explain = async (): Promise<void> => {
-    for (const { status } of await askEndpoints({ endpoints: cluster.url }))
-      if (status !== null && status.waitingFor !== '') say(`${status.id}: ${status.waitingFor}`);
+    for (const { status } of await askEndpoints({ endpoints: cluster.url })) {
+      if (status === null || status.waitingFor === '') continue;
+      const line = `${status.id}: ${status.waitingFor}`;
+      if (!said.has(line)) say(line);
+      said.add(line);
+    }
   };
-  const timer = setTimeout(() => void explain(), SLOW_START_MS);
+  const timer = setInterval(() => void explain(), SLOW_START_MS);
   try {
     await cluster.start();
   } finally {
-    clearTimeout(timer);
+    clearInterval(timer);
   }
 }
 

@@ -145,7 +145,8 @@ async function install(operator: Operator): Promise<void> {
   await operator.follow('Install', { step: 0 });
   for (const [at, address] of ADDRESSES.entries()) await operator.installService(`n${at + 1}`, address);
   await operator.follow('Find out what is wrong', { step: 0 });
-  await operator.follow('Install', { step: 1 });
+  expect(await operator.follow('Install', { step: 1 })).toContain('founded cluster');
+  await operator.follow('Install', { step: 2 });
 }
 
 /** The new settings need a restart of each node. Meanwhile a client writes that knows only the DNS name of the cluster. */
@@ -178,7 +179,7 @@ async function secure(operator: Operator): Promise<void> {
 /** Restarts n3. */
 async function enlargeHeap(operator: Operator): Promise<void> {
   await operator.follow('Memory is full');
-  await operator.follow('Install', { step: 1 });
+  await operator.follow('Install', { step: 2 });
   const pid = (await readFile(path.join(operator.site.rootOf(N3), 'pid'), 'utf8')).trim();
   expect(await readFile(`/proc/${pid}/environ`, 'utf8')).toContain('NODE_OPTIONS=--max-old-space-size=8192');
 }

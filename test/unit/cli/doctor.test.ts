@@ -66,12 +66,20 @@ function fencedOff(msAgo: number): Change {
 const HERE = ['127.0.0.1', '127.0.0.1', '127.0.0.1'];
 const LOST = withoutLinksTo('n3');
 const ALONE = { ...withoutLinksTo('n2', 'n3'), role: 'follower', leader: null };
+const EMPTY = { phase: 'starting', awaitsInit: true, clusterId: null, role: 'follower', leader: null };
 const SHORT = { shortOfSpace: ['n2'] };
 const FILLED = { shortOfMemory: ['n2'], heap: { survivedBytes: 200 * MIB, limitBytes: 256 * MIB } };
 
 describe('the doctor reports each problem, and nothing for a similar healthy cluster', () => {
   test.each<[string, Case, readonly string[], Case]>([
     ['no quorum', { n1: ALONE, n2: GONE, n3: GONE }, ['no-quorum n2 n3', 'node-gone n2', 'node-gone n3'], {}],
+    ['empty nodes', all(EMPTY), ['not-founded n1 n2 n3'], {}],
+    [
+      'empty nodes beside a member',
+      { ...all(EMPTY), n3: { leader: null } },
+      ['no-quorum n1 n2', 'node-starting n1', 'node-starting n2'],
+      {},
+    ],
     ['nobody leads', all({ role: 'follower', leader: null }), ['no-leader'], { n2: { role: 'candidate' } }],
     ['a node that ended', { n1: LOST, n2: LOST, n3: GONE }, ['quorum-at-risk n3', 'node-gone n3'], {}],
     ['a node that hangs', { n1: LOST, n2: LOST, n3: NO_ANSWER }, ['quorum-at-risk n3', 'node-silent n3'], {}],
