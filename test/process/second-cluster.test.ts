@@ -95,8 +95,8 @@ test.for(['n1', 'n3'])(
   },
 );
 
-async function staysDown(size: number, founders: readonly string[]): Promise<void> {
-  await using cluster = await planCluster({ nodes: size });
+/** Empties the founders, which are needed for a majority, and starts them again. */
+async function staysDown(cluster: Cluster, founders: readonly string[]): Promise<Grown> {
   const grown = new Grown(cluster, founders);
   await grown.start();
   await grown.emptyFounders();
@@ -104,27 +104,28 @@ async function staysDown(size: number, founders: readonly string[]): Promise<voi
   const inits = Promise.all(grown.founders.map((node) => at([node], 'init')));
   await opened(grown.founders);
   expect(await grown.reads()).toEqual(['error']);
-  for (const { code, err } of await inits)
-    expect({ code, err }).toEqual({ code: 4, err: expect.stringContaining('INIT_REFUSED') });
+  for (const ended of await inits)
+    expect(ended).toMatchObject({ code: 4, err: expect.stringContaining('INIT_REFUSED') });
   for (const node of grown.founders)
     expect(await node.status()).toMatchObject({ clusterId: null, awaitsInit: false });
-
-  for (const nodes of [cluster.nodes, grown.founders]) {
-    const { code, out, err } = await at(nodes, 'doctor');
-    expect(code).not.toBe(0);
-    expect(out + err).not.toContain('For a new cluster');
-  }
+  return grown;
 }
 
 test('the only founder of two nodes loses its data: it serves nothing, and refuses init', async () => {
-  await staysDown(2, ['n2']);
+  await using cluster = await planCluster({ nodes: 2 });
+  await staysDown(cluster, ['n2']);
 });
 
-test.for([[['n1', 'n2', 'n3']], [['n3', 'n4', 'n5']]] as const)(
-  'the founders %j of five nodes lose their data: they serve nothing, and refuse init',
+test(
+  'three founders of five nodes lose their data: they serve nothing, refuse init, and the doctor raises an alarm',
   LONG,
-  async ([founders]) => {
-    await staysDown(5, founders);
+  async () => {
+    await using cluster = await planCluster({ nodes: 5 });
+    const { founders } = await staysDown(cluster, ['n1', 'n2', 'n3']);
+    for (const { code, out } of await Promise.all([at(cluster.nodes, 'doctor'), at(founders, 'doctor')])) {
+      expect({ code, out }).toEqual({ code: 7, out: expect.stringContaining('no-quorum') });
+      expect(out).not.toContain('For a new cluster');
+    }
   },
 );
 

@@ -24,7 +24,7 @@ const node: HttpNode = {
   submit: nobody,
   drills: new Drills({ faults: undefined, status: nobody, core: nobody, submit: nobody }),
   transfer: nobody,
-  init: () => expect.unreachable(),
+  init: nobody,
   catchUp: nobody,
   changeMembers: nobody,
   caller: 'token:ci',

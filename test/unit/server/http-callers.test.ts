@@ -59,6 +59,7 @@ const GUARDED: Readonly<Record<string, readonly string[]>> = {
   '/v1/kv/a': KEYS,
   '/v1/compact': ['POST'],
   '/v1/drill': ['POST'],
+  '/v1/init': ['POST'],
   '/v1/members': ['GET', 'POST'],
   '/v1/transfer': ['POST'],
 };
@@ -73,6 +74,7 @@ const ORDERS = [
   'GET /v1/snapshot',
   'POST /v1/compact',
   'POST /v1/drill',
+  'POST /v1/init',
   'POST /v1/members',
   'POST /v1/transfer',
 ];
@@ -144,11 +146,12 @@ const node: HttpNode = {
   metrics: () => '',
   submit: unavailable,
   transfer: unavailable,
-  init: () => expect.unreachable(),
+  init: unavailable,
   catchUp: unavailable,
   changeMembers: () => Promise.resolve(false),
   takeSnapshot: unavailable,
-  caller: 'token:ci',
+  // test/cli/init.test.ts shows that the route of `init` itself refuses a token.
+  caller: 'cert:app',
   backedUp: () => Promise.resolve(),
 };
 
@@ -229,6 +232,7 @@ test('each path accepts only the HTTP methods that are listed for it', async () 
 test('administrative requests are recorded in the audit trail with target and outcome, unless they change nothing', async () => {
   audited.length = 0;
   const orders = [
+    ['/v1/init', 'POST'],
     ['/v1/members?add=n4', 'POST'],
     ['/v1/transfer?to=n2', 'POST'],
     ['/v1/drill?fault=leader-pause&dryRun', 'POST'],
@@ -237,6 +241,7 @@ test('administrative requests are recorded in the audit trail with target and ou
   ] as const;
   await given(false, { who: 'a program', headers: PROGRAM, may: everything }, orders);
   expect(audited).toMatchObject([
+    { operation: 'init', code: 'UNAVAILABLE' },
     { operation: 'members', target: 'add n4', outcome: 'applied' },
     { operation: 'transfer', target: 'n2', code: 'INVALID_ARGUMENT' },
     { operation: 'drill', target: 'leader-pause', code: 'DRILL_REFUSED' },

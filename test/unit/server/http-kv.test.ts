@@ -32,7 +32,7 @@ const node: HttpNode = {
   status: unasked,
   drills: new Drills({ faults: undefined, status: unasked, core: unasked, submit: unasked }),
   recentPast: unasked,
-  init: () => expect.unreachable(),
+  init: unasked,
   catchUp: unasked,
   changeMembers: unasked,
   submit: (message) => {
