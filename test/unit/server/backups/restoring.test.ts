@@ -45,6 +45,7 @@ test('a restore creates a data directory for each member of one new cluster, all
       memberSince: 0,
       replaces: null,
       distrusted: null,
+      forked: null,
       membership: { index: start.last.index, membership: start.membership },
     });
     incarnations.add(directory.identity.incarnation);
