@@ -155,7 +155,8 @@ export class Raft {
       terms: log.termsThrough(log.lastIndex),
       lastIndex: log.lastIndex,
       committed,
-      membershipIndex: log.membershipAt(committed).index,
+      voters: log.membershipAt(committed).membership.voters,
+      votersIndex: log.votersIndexAt(committed),
       hasLeader: leader !== null && now - heardAt < options.electionTimeoutMaxMs,
     };
   }

@@ -70,8 +70,10 @@ export interface LogOutline {
   readonly terms: readonly TermRun[];
   readonly lastIndex: LogIndex;
   readonly committed: LogIndex;
-  /** The log index of the newest committed membership; 0 for the one with which the cluster was founded. */
-  readonly membershipIndex: LogIndex;
+  /** The voters of the newest committed membership. */
+  readonly voters: readonly MemberId[];
+  /** The log index at which `voters` took effect; 0 for the founders. It may be too high if that entry is compacted. */
+  readonly votersIndex: LogIndex;
   /** Whether the node leads or follows, and has heard from its majority or its leader within an election timeout. */
   readonly hasLeader: boolean;
 }

@@ -86,6 +86,10 @@ export class RaftLog {
     return this.#memberships.at(index);
   }
 
+  votersIndexAt(index: LogIndex): LogIndex {
+    return this.#memberships.votersIndexAt(index);
+  }
+
   get lastRun(): TermRun {
     return this.#terms.last;
   }

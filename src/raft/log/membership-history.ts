@@ -41,6 +41,15 @@ export class MembershipHistory {
     return { index: this.latestIndex, membership: this.#latest };
   }
 
+  /** Returns the index of the oldest membership in the unbroken series that has the voters in effect at `index`. */
+  votersIndexAt(index: LogIndex): LogIndex {
+    const voters = this.at(index).membership.voters.join();
+    const other = this.#stack.findLastIndex(
+      (each) => each.index <= index && each.membership.voters.join() !== voters,
+    );
+    return this.#stack[other + 1]?.index ?? 0;
+  }
+
   push(next: MembershipAt): void {
     const top = this.#stack[this.#stack.length - 1];
     invariant(top === undefined || next.index > top.index, 'memberships are in the order of the log');

@@ -64,19 +64,23 @@ export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
 }
 
 /**
- * Whether the node with the outline `own` must stop, after a fork at `index`. It is never true for both nodes.
+ * Whether the node with the outline `own` must stop, after a fork at `index`. For one pair of outlines it is never true
+ * for both nodes. The first row that tells the sides apart decides:
  *
- * - If the members have changed since the fork, the side with the later change goes on. The other side is an old copy
- *   that may have a leader of its own, because it counts the votes of an earlier membership.
- * - Otherwise both sides have the same voters, so only one can have a leader, and that one goes on. Until exactly one
- *   has a leader, neither stops.
+ *   the side stops that                                  because
+ *   still has the voters of the fork, unlike the other   it is an old copy, and counts the votes of former members
+ *   has no leader                                        the other side has a majority
+ *   has fewer voters, if both have a leader              a lone old copy may have been given members of its own
+ *   has the lower term id, if both keep their leader     a node runs twice, and one of the two sides has to stop
+ *
+ * `isLasting` says that the fork has been known for longer than a node believes in a leader that is gone.
  */
-export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex): boolean {
-  const changedAt = ({ membershipIndex }: LogOutline): LogIndex =>
-    membershipIndex < index ? 0 : membershipIndex;
-  if (changedAt(own) !== changedAt(other)) return changedAt(own) < changedAt(other);
-  if (own.hasLeader !== other.hasLeader) return other.hasLeader;
-  // Both sides have changed their members at the same index, so both may keep a leader. Any fixed order decides.
+export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex, isLasting: boolean): boolean {
+  const hasChanged = ({ votersIndex }: LogOutline): boolean => votersIndex >= index;
+  const votersDiffer = own.voters.join() !== other.voters.join();
+  if (votersDiffer && hasChanged(own) !== hasChanged(other)) return hasChanged(other);
+  if (!own.hasLeader || !other.hasLeader) return other.hasLeader;
+  if (own.voters.length !== other.voters.length) return own.voters.length < other.voters.length;
   const idOf = ({ terms }: LogOutline): number => terms.findLast(({ from }) => from <= index)?.id ?? 0;
-  return own.hasLeader && changedAt(own) > 0 && idOf(own) < idOf(other);
+  return isLasting && idOf(own) < idOf(other);
 }

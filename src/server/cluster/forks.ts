@@ -20,6 +20,12 @@ import { forkPoint, isSameRun, mustStop } from './fork-point.ts';
 /** How long an alarm lasts after the last contact with the other history, if its node is no longer a member. */
 const ALARM_MS: Millis = 10_000;
 
+const UNDECIDED: PeerMessage = {
+  type: 'refuse',
+  code: 'NO_QUORUM',
+  message: 'this node cannot decide that now',
+};
+
 export interface Fork {
   /** The name of the node that has another history than this one. */
   readonly peer: string;
@@ -37,6 +43,8 @@ export interface ForksOptions {
   /** The fork because of which this node has stopped; null if it has not. */
   readonly forked: Forked | null;
   readonly clock: Pick<HostClock, 'now'>;
+  /** How long a node may still believe in a leader that is gone. */
+  readonly leaderDoubtMs: Millis;
   /** Returns the Raft core; null while the log is not open. */
   readonly raft: () => Pick<Raft, 'lastRun' | 'outline'> | null;
   readonly isMember: (name: string) => boolean;
@@ -56,10 +64,17 @@ interface Link {
   isForked: boolean;
 }
 
+interface Alarm {
+  readonly fork: Fork;
+  /** The times of the first and the latest contact with the other history. */
+  readonly since: Millis;
+  readonly heardAt: Millis;
+}
+
 export class Forks {
   readonly #options: ForksOptions;
   readonly #links = new Map<MemberId, Link>();
-  readonly #alarms = new Map<string, { readonly fork: Fork; readonly heardAt: Millis }>();
+  readonly #alarms = new Map<string, Alarm>();
 
   constructor(options: ForksOptions) {
     this.#options = options;
@@ -122,15 +137,18 @@ export class Forks {
   }
 
   /**
-   * Answers the join request of a member of this cluster, unless both nodes have the same history; then returns null.
-   * The ordinary answers tell the sender to adopt a membership or to give up its data, so they need that certainty.
+   * Answers a join request that concerns this node's cluster. The ordinary answer tells a member to adopt a membership or
+   * to give up its data, so it is given only after the histories have been compared.
    */
-  answer({ nodeId, memberSince, outline }: PlaceWanted): PeerMessage | null {
-    if (memberSince === null) return null;
+  answer({ nodeId, memberSince, outline }: PlaceWanted, ordinary: () => PeerMessage): PeerMessage {
     const report = this.#report;
-    if (report === null || outline === null)
-      return { type: 'refuse', code: 'NO_QUORUM', message: 'the histories cannot be compared yet' };
-    return this.#judge(nodeId, { type: 'outline', outline }, true) ? report : null;
+    if (memberSince === null) return report?.type === 'forked' ? UNDECIDED : ordinary();
+    if (report === null || outline === null) return UNDECIDED;
+    if (this.#judge(nodeId, { type: 'outline', outline }, true) || report.type === 'forked') return report;
+    const answer = ordinary();
+    // A node that is still catching up may know of the sender's removal, but cannot see a fork beyond its own log.
+    const isFenced = answer.type === 'refuse' && answer.code === 'EPOCH_FENCED';
+    return isFenced && report.outline.committed < outline.committed ? UNDECIDED : answer;
   }
 
   /** Judges the report with which a peer has answered this node's join request. */
@@ -171,19 +189,21 @@ export class Forks {
     }
     const raft = this.#options.raft();
     if (raft === null || isSameRun(raft.lastRun, report.outline.terms.at(-1))) return false;
-    const own = raft.outline(this.#options.clock.now());
+    const now = this.#options.clock.now();
+    const own = raft.outline(now);
     const index = forkPoint(own, report.outline);
     if (index === null) return false;
-    if (isFresh && mustStop(own, report.outline, index)) this.#options.stop({ peer, index });
+    const isLasting = now - (this.#alarms.get(peer)?.since ?? now) > this.#options.leaderDoubtMs;
+    if (isFresh && mustStop(own, report.outline, index, isLasting)) this.#options.stop({ peer, index });
     else this.#raise({ peer, index, stopped: null });
     return true;
   }
 
   #raise(facts: Omit<Fork, 'message'>): void {
     const fork = forkOf(this.#options.self, facts);
-    const isNew = this.#alarms.get(fork.peer)?.fork.message !== fork.message;
-    this.#alarms.set(fork.peer, { fork, heardAt: this.#options.clock.now() });
-    if (isNew) this.#options.alarm(fork);
+    const [known, now] = [this.#alarms.get(fork.peer), this.#options.clock.now()];
+    this.#alarms.set(fork.peer, { fork, since: known?.since ?? now, heardAt: now });
+    if (known?.fork.message !== fork.message) this.#options.alarm(fork);
   }
 }
 

@@ -19,6 +19,7 @@ import { ClusterMembers } from './cluster-members.ts';
 import { PlaceSearch } from './place-search.ts';
 import { SupportedLevels } from './supported-levels.ts';
 import type { RunningCore } from '../contract/core.ts';
+import { isName } from '../config/kinds.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
 import { linkOptions } from './link-options.ts';
@@ -111,6 +112,7 @@ export class Peers {
       self: settings.id,
       forked: directory.identity.forked,
       clock: host.clock,
+      leaderDoubtMs: 2 * settings.electionTimeoutMaxMs,
       raft: () => effects.raft(),
       isMember: (name) => this.members.known?.members.has(name) === true,
       send: (peer, message) => this.#links.send(nameOf(peer), message),
@@ -276,10 +278,10 @@ export class Peers {
    * new address. That request is forwarded later (`#tellMoves`), once this node has connected to the new address.
    */
   #asked(question: PlaceWanted): PeerMessage {
-    const isOwnCluster = question.clusterId === this.#directory.identity.genesis?.clusterId;
-    const aboutHistory = isOwnCluster ? this.forks.answer(question) : null;
-    if (aboutHistory !== null) return aboutHistory;
-    const answer = this.members.answer(question, this.#effects.core(), this.#links);
+    const ordinary = (): PeerMessage => this.members.answer(question, this.#effects.core(), this.#links);
+    const own = this.#directory.identity.genesis?.clusterId;
+    const isOwnCluster = own !== undefined && (question.clusterId ?? own) === own && isName(question.nodeId);
+    const answer = isOwnCluster ? this.forks.answer(question, ordinary) : ordinary();
     if (answer.type !== 'admitted' && question.memberSince === null) this.#passOn(question);
     if (this.members.greeted(question)) {
       this.#clusterExists(question.nodeId);

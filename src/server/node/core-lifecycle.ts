@@ -158,8 +158,10 @@ export class CoreLifecycle {
     this.#core?.machine.close();
   }
 
-  /** Stores the commit index, which is otherwise stored only with the next entry. Call it after `halt`. */
+  /** Stores the commit index, which is otherwise stored only with the next entry. Only `close` may follow. */
   async storeCommitIndex(): Promise<void> {
+    this.#closed = true;
+    this.halt();
     await this.#core?.storeCommitIndex();
   }
 

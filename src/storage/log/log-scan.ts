@@ -2,7 +2,7 @@
  * Reads the whole log once at startup, a page at a time. Verifies each record's checksum, its key and its link in the
  * hash chain, and stops at the first record that fails. recovery.ts then decides whether the node may start.
  */
-import { type Entry, runFrom } from '../../raft/contract/entry.ts';
+import type { Entry } from '../../raft/contract/entry.ts';
 import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogIndex, TermRun } from '../../raft/contract/types.ts';
 import { BLOCK_VERSION, type Block, decodeBlock } from './block-codec.ts';
@@ -145,7 +145,9 @@ class Findings {
   }
 
   #readEntry(entry: Entry): void {
-    if (entry.term !== this.#terms.at(-1)?.term) this.#terms.push(runFrom(entry));
+    if (entry.term !== this.#terms.at(-1)?.term) {
+      this.#terms.push({ from: entry.index, term: entry.term, id: entry.kind === 'noop' ? entry.termId : 0 });
+    }
     if (entry.kind === 'membership') {
       this.#memberships.push({ index: entry.index, membership: entry.membership });
     }

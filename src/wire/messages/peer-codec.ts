@@ -274,7 +274,8 @@ const outline: Shape<LogOutline> = record<LogOutline>({
   terms,
   lastIndex: count,
   committed: count,
-  membershipIndex: count,
+  voters: ids,
+  votersIndex: count,
   hasLeader: bool,
 });
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 
 import type { LogOutline } from '../../../src/raft/contract/types.ts';
+import { asMemberId } from '../../../src/wire/names/member-id.ts';
 import { forkPoint, mustStop } from '../../../src/server/cluster/fork-point.ts';
 
 /** `runs` are written as `FROM@TERM` or `FROM@TERM#ID`. The id is the term unless it is given. */
@@ -10,7 +11,7 @@ function log(runs: string, lastIndex: number, committed: number, more: Partial<L
     return { from, term, id };
   });
   const term = terms.at(-1)?.term ?? 0;
-  return { term, terms, lastIndex, committed, membershipIndex: 0, hasLeader: false, ...more };
+  return { term, terms, lastIndex, committed, voters: [], votersIndex: 0, hasLeader: false, ...more };
 }
 
 test.each<readonly [string, LogOutline, LogOutline, number | null]>([
@@ -34,24 +35,34 @@ test.each<readonly [string, LogOutline, LogOutline, number | null]>([
   expect(forkPoint(other, one)).toBe(index);
 });
 
-const side = (id: number, hasLeader: boolean, membershipIndex: number): LogOutline =>
-  log(`1@1 5@2#${id}`, 20, 20, { hasLeader, membershipIndex });
+/** One side of a fork at index 5. `voters` has one letter for each voter. */
+const side = (id: number, hasLeader: boolean, voters = 'ABC', votersIndex = 0): LogOutline =>
+  log(`1@1 5@2#${id}`, 20, 20, { hasLeader, voters: voters.split('').map(asMemberId), votersIndex });
 
 test.each<readonly [string, LogOutline, LogOutline]>([
-  ['has no leader', side(9, false, 3), side(7, true, 3)],
-  ['has no leader, and knows a later membership from before the fork', side(9, false, 4), side(7, true, 3)],
-  ['leads an earlier membership, although the other has no leader yet', side(9, true, 0), side(7, false, 8)],
+  ['has no leader', side(9, false), side(7, true)],
+  ['has no leader, although a later membership has the same voters', side(9, false, 'ABC', 8), side(7, true)],
+  ['has no leader, and knows other voters from before the fork', side(9, false, 'ABCD', 4), side(7, true)],
   [
-    'has changed its members at the same index, and has the lower term id',
-    side(7, true, 8),
-    side(9, true, 8),
+    'leads the former voters, although the other has no leader yet',
+    side(9, true, 'A'),
+    side(7, false, 'ABC', 8),
   ],
+  ['leads the voters from before a removal', side(9, true), side(7, true, 'A', 8)],
+  ['has changed its voters too, and later, but has fewer', side(9, true, 'AD', 19), side(7, true, 'ABC', 8)],
 ])('the node stops that %s', (_name, loser, winner) => {
-  expect(mustStop(loser, winner, 5)).toBe(true);
-  expect(mustStop(winner, loser, 5)).toBe(false);
+  for (const isLasting of [false, true]) {
+    expect(mustStop(loser, winner, 5, isLasting)).toBe(true);
+    expect(mustStop(winner, loser, 5, isLasting)).toBe(false);
+  }
 });
 
-test.each([true, false])('with the same members and hasLeader %s on both sides, neither stops yet', (has) => {
-  expect(mustStop(side(7, has, 3), side(9, has, 3), 5)).toBe(false);
-  expect(mustStop(side(9, has, 3), side(7, has, 3), 5)).toBe(false);
+test('with the same voters, neither side stops without a leader, and one does if both keep theirs', () => {
+  const stops = (hasLeader: boolean, isLasting: boolean): readonly boolean[] => [
+    mustStop(side(7, hasLeader), side(9, hasLeader), 5, isLasting),
+    mustStop(side(9, hasLeader), side(7, hasLeader), 5, isLasting),
+  ];
+  expect(stops(false, true)).toEqual([false, false]);
+  expect(stops(true, false)).toEqual([false, false]);
+  expect(stops(true, true)).toEqual([true, false]);
 });

@@ -188,7 +188,8 @@ const outline = {
   ],
   lastIndex: 12,
   committed: 11,
-  membershipIndex: 3,
+  voters: [nodeId('n1'), nodeId('n2')],
+  votersIndex: 3,
   hasLeader: true,
 };
 const last = { index: 12, term: 2 };
