@@ -21,4 +21,5 @@ export type { PlanOptions } from './swarm/plan/draw-plan.ts';
 export type { Plan } from './swarm/plan/plan.ts';
 export { runPlan } from './swarm/simulation.ts';
 export type { RunOptions } from './swarm/simulation.ts';
+export { SITUATIONS } from './swarm/run-result.ts';
 export type { RunResult } from './swarm/run-result.ts';

@@ -1,13 +1,23 @@
 /** The table of planted bugs, from one file for each area. */
 import { ACCESS_RULES } from './access-rules.mjs';
 import { CLIENT } from './client.mjs';
+import { HISTORIES } from './histories.mjs';
 import { KV } from './kv.mjs';
 import { RAFT } from './raft.mjs';
 import { SERVER } from './server.mjs';
 import { STORAGE } from './storage.mjs';
 import { WIRE } from './wire.mjs';
 
-export const BUGS = [...CLIENT, ...KV, ...RAFT, ...SERVER, ...ACCESS_RULES, ...STORAGE, ...WIRE];
+export const BUGS = [
+  ...CLIENT,
+  ...HISTORIES,
+  ...KV,
+  ...RAFT,
+  ...SERVER,
+  ...ACCESS_RULES,
+  ...STORAGE,
+  ...WIRE,
+];
 
 /** @param {string} name */
 export function bugNamed(name) {

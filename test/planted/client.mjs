@@ -182,7 +182,7 @@ export const CLIENT = [
     file: 'src/client/engine/requests.ts',
     find: 'request.seenBefore = this.#seen.revision;',
     replace: 'request.seenBefore = 0;',
-    finder: { test: 'test/unit/client/engine-histories.test.ts' },
+    finder: { simulator: { load: 'light', kinds: ['older-copies'], size: 3 } },
   },
   {
     name: 'client-writes-before-checking',

@@ -315,7 +315,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/server/backups/restored-directories.ts',
     find: 'if (isClockPlausible) return ofTime;',
     replace: 'if (isClockPlausible) return old + 1e12;',
-    finder: { test: 'test/unit/server/backups/restoring.test.ts' },
+    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-repeats-ids',
@@ -323,7 +323,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/entry/progress.ts',
     find: 'let id = this.#origin.idOffset + (BigInt',
     replace: 'let id = (BigInt',
-    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-accepts-old-token',
@@ -331,7 +331,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/fences/fence.ts',
     find: 'return token > state.origin.revision ? token : null;',
     replace: 'return token;',
-    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-ends-leases-at-once',
@@ -339,7 +339,7 @@ function write(state: State, operation: WriteOperation): Steps<WriteReply | Fail
     file: 'src/kv/leases/lease-table.ts',
     find: 'this.renew(id, clusterTimeMs + row.ttlMs);',
     replace: 'this.renew(id, clusterTimeMs);',
-    finder: { test: 'test/unit/kv/new-cluster.test.ts' },
+    finder: { simulator: { load: 'light', kinds: ['restored-backup'] } },
   },
   {
     name: 'kv-restore-renews-old-leases',

@@ -5,7 +5,7 @@
 import { afterAll, expect, inject, test } from 'vitest';
 import { SeedProcess, seedRange } from '../../scripts/planted/run-seeds.mjs';
 import type { Held, Job, Options } from '../../scripts/planted/run-seeds.mjs';
-import { HARM_KINDS, Tally } from '../../src/sim/index.ts';
+import { HARM_KINDS, SITUATIONS, Tally } from '../../src/sim/index.ts';
 import { FRESH_SEED, runs } from '../support/runs.ts';
 import { REGRESSIONS } from './regressions.ts';
 
@@ -93,6 +93,7 @@ test('the seeds under light, full and heavy load meet every kind of fault', LONG
   for (const { result } of passed) tally.add(result);
   process.stdout.write(`${described(tally)}\n`);
   expect(HARM_KINDS.filter((kind) => !tally.faults.has(kind))).toEqual([]);
+  expect(SITUATIONS.filter((situation) => !tally.situations.has(situation))).toEqual([]);
   expect([tally.grants, tally.refusals, tally.refused].includes(0)).toBe(false);
   expect(tally.operations).toBeGreaterThan(MINUTES * 60 * (10 * FULL.length + LIGHT.length));
 });

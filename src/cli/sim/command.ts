@@ -29,7 +29,13 @@ export function addSim(parent: Command, io: Io, ends: (code: ExitCode) => void):
       ),
     )
     .addOption(callFlag('--minutes <M>', 'simulated minutes of each seed; default 2', minutes))
-    .addOption(callFlag('--nodes <N>', '3 or 5; default: chosen by the seed', clusterSize))
+    .addOption(
+      callFlag(
+        '--nodes <N>',
+        'nodes that found the cluster: 1, 3 or 5; default: chosen by the seed',
+        clusterSize,
+      ),
+    )
     .addOption(
       callFlag(
         '--load <LOAD>',
@@ -100,8 +106,8 @@ function minutes(text: string): number {
 }
 
 function clusterSize(text: string): number {
-  if (text === '3' || text === '5') return Number(text);
-  throw new InvalidArgumentError('it must be 3 or 5.');
+  if (['1', '3', '5'].includes(text)) return Number(text);
+  throw new InvalidArgumentError('it must be 1, 3 or 5.');
 }
 
 function words(text: string): readonly string[] {

@@ -32,6 +32,7 @@ export function summaryJson(summary: Summary): Readonly<Record<string, unknown>>
     lockRefusals: tally.refusals,
     events: tally.events,
     faults: Object.fromEntries(byCount(tally.faults)),
+    situations: Object.fromEntries(byCount(tally.situations)),
     cpuMs: Math.round(cpuMs),
     elapsedMs: Math.round(elapsedMs),
     hoursPerCoreMinute: Number(hoursPerCoreMinute(summary).toFixed(3)),
@@ -63,10 +64,12 @@ export function summaryText(summary: Summary): string {
     ...(tally.runs === 0 ? [] : [speed]),
   ];
   const faults = byCount(tally.faults).map(([kind, count]) => [faultName(kind), String(count)]);
+  const situations = byCount(tally.situations).map(([name, count]) => [name, String(count)]);
   const shares = (rooms ?? []).map(({ room, percent }) => [room, `${percent.toFixed(1)} %`]);
   return [
     ...table(rows),
     ...section('faults that took effect', faults),
+    ...section('situations that came up', situations),
     ...section('where the processor time went', shares),
   ]
     .map((line) => `${line}\n`)

@@ -104,7 +104,8 @@ async function fill(
   const name = `${last.index}-${hex(randomBytes(4))}`;
   const writers = directories.map(({ snapshots }) => snapshots.begin(name));
   const capture = machine.capture();
-  for (const chunk of chunksOf(capture.pages(), SNAPSHOT_CHUNK_BYTES)) {
+  const chunkBytes = directories[0]?.snapshots.chunkBytes ?? SNAPSHOT_CHUNK_BYTES;
+  for (const chunk of chunksOf(capture.pages(), chunkBytes)) {
     interrupt?.throwIfAborted();
     if (chunk !== null) await Promise.all(writers.map((writer) => written(writer, chunk)));
   }

@@ -11,4 +11,4 @@ export {
 export type { DiskImage } from './image.ts';
 export { MemoryBlocks } from './memory-blocks.ts';
 export type { DurableStep, ProcessDisk } from './process-disk.ts';
-export { SimulatedDisk } from './simulated-disk.ts';
+export { identityIn, SimulatedDisk } from './simulated-disk.ts';

@@ -9,7 +9,7 @@
  */
 import type { Kernel } from '../kernel/kernel.ts';
 import type { RandomSource } from '../kernel/random.ts';
-import { decodeIdentity, IDENTITY_FILE } from '../../storage/directory/identity.ts';
+import { decodeIdentity, type Identity, IDENTITY_FILE } from '../../storage/directory/identity.ts';
 import { type Damage, endsInPromise, endsInUnrecordedEntries, inflict } from './damage.ts';
 import { Device } from './device.ts';
 import type { DiskFaults, FaultCounts } from './faults.ts';
@@ -79,12 +79,17 @@ export class SimulatedDisk {
    * its peers.
    */
   get knowsItsCluster(): boolean {
-    const file = this.#device.image.files.get(IDENTITY_FILE);
-    try {
-      return file !== undefined && decodeIdentity(file, '').genesis !== null;
-    } catch {
-      return false;
-    }
+    return (this.identity?.genesis ?? null) !== null;
+  }
+
+  /** The content of the identity file; null if that file is missing or damaged. */
+  get identity(): Identity | null {
+    return identityIn(this.#device.image);
+  }
+
+  /** Returns the content of a file in the directory, which the caller must not change. */
+  file(name: string): Uint8Array | undefined {
+    return this.#device.image.files.get(name);
   }
 
   /** Returns a copy of the directory's current content, for use as a backup or as a clone for another node. */
@@ -100,5 +105,15 @@ export class SimulatedDisk {
     else own.becomeLogOf(image);
     journal.forget();
     counts.count(part === 'all' ? 'restored' : 'restored log');
+  }
+}
+
+/** Returns the content of the image's identity file; null if that file is missing or damaged. */
+export function identityIn({ files }: DiskImage): Identity | null {
+  const file = files.get(IDENTITY_FILE);
+  try {
+    return file === undefined ? null : decodeIdentity(file, '');
+  } catch {
+    return null;
   }
 }

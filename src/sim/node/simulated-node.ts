@@ -4,6 +4,7 @@
  */
 import type { MemberWish } from '../../server/cluster/changes.ts';
 import type { InitOptions } from '../../server/cluster/init-requests.ts';
+import { serves } from '../../server/node/describe-node.ts';
 import { RunningNode } from '../../server/node/node.ts';
 import type { Logger } from '../../server/contract/logger.ts';
 import type { NodeSettings } from '../../server/config/settings.ts';
@@ -51,6 +52,9 @@ export class SimulatedNode {
   readonly id: string;
   /** The node's current member id: its name plus its incarnation, the unique id of its data directory. */
   member: MemberId;
+  /** False until a process has opened a data directory. Until then `member` is only a prediction. */
+  hasOpened = false;
+  readonly settings: NodeSettings;
   readonly disk: SimulatedDisk;
   /**
    * The free space that the node's disk reports; null for unknown. If it is null when a process starts, that process
@@ -61,7 +65,8 @@ export class SimulatedNode {
   levels: VersionRange = LEVELS;
   /** Callbacks that run at each stage of a durable disk operation on this node. A callback may crash the process. */
   readonly watchers = new Set<(step: DurableStep) => void>();
-  readonly #settings: NodeSettings;
+  /** Callbacks that run when a process of this node first reports that it is ready. */
+  readonly onReady = new Set<() => void>();
   readonly #tuning: Tuning;
   readonly #world: World;
   #process: Process | null = null;
@@ -80,7 +85,7 @@ export class SimulatedNode {
     this.member = memberId(settings.id, incarnationAt(1));
     this.disk = new SimulatedDisk(settings.id, world.random);
     this.freeBytes = tuning.freeBytes ?? null;
-    this.#settings = settings;
+    this.settings = settings;
     this.#tuning = tuning;
     this.#world = world;
   }
@@ -123,6 +128,11 @@ export class SimulatedNode {
     return this.running !== null && (this.running.core?.isBehind ?? true);
   }
 
+  /** True if the node has stopped serving, because it has met another history of its cluster. */
+  get isForked(): boolean {
+    return this.running?.core === null && this.running.status().phase === 'forked';
+  }
+
   get term(): number {
     return this.running?.core?.loop.view.term ?? 0;
   }
@@ -135,7 +145,7 @@ export class SimulatedNode {
     if (this.freeBytes === null) return;
     this.#hasRunShort ||= share !== null;
     this.freeBytes =
-      share === null ? (this.#tuning.freeBytes ?? null) : share * this.#settings.diskReserveBytes;
+      share === null ? (this.#tuning.freeBytes ?? null) : share * this.settings.diskReserveBytes;
   }
 
   /**
@@ -145,10 +155,16 @@ export class SimulatedNode {
     return this.disk.hasRefused || this.#hasRunShort;
   }
 
-  /** Wipes the data directory, as an operator does when the node refuses to open it. */
+  /** Wipes the data directory, as an operator does when the node cannot use it. */
   emptyDirectory(): void {
     this.#world.note(() => `${this.id} gets an empty directory`);
     this.disk.damage({ kind: 'wiped' });
+  }
+
+  /** Returns the id for the node's next new data directory. */
+  nextIncarnation(): string {
+    this.#directories += 1;
+    return incarnationAt(this.#directories);
   }
 
   start(): void {
@@ -168,8 +184,13 @@ export class SimulatedNode {
     };
     // The simulator cannot interrupt running code, so a killed process still finishes its current event-loop turn.
     // Ignore what the process reports after the kill, because a real process would already be dead.
+    let isReady = false;
     const observe = (observation: Observation): void => {
-      if (self.isAlive) this.#world.observe(observation);
+      if (!self.isAlive) return;
+      this.#world.observe(observation);
+      if (isReady || observation.type !== 'turned' || !serves(this.running?.core ?? null)) return;
+      isReady = true;
+      for (const tell of this.onReady) tell();
     };
     const host = simulatedHost(self, {
       ...this.#tuning,
@@ -180,12 +201,10 @@ export class SimulatedNode {
       freeBytes: () => this.freeBytes,
       random: random.stream(`node ${this.id} start ${this.#starts}`),
       observe,
-      incarnation: () => {
-        this.#directories += 1;
-        return incarnationAt(this.#directories);
-      },
+      incarnation: () => this.nextIncarnation(),
       opened: (member) => {
         this.member = member;
+        this.hasOpened = true;
       },
       tap: observingTap(() => this.member, observe, {
         digest: () => this.running?.core?.machine.digest() ?? '',
@@ -195,7 +214,7 @@ export class SimulatedNode {
         },
       }),
     });
-    const running = new RunningNode(this.#settings, this.#logger(), host);
+    const running = new RunningNode(this.settings, this.#logger(), host);
     const process: Process = { self, disk, running, levelMax: this.levels.max };
     this.#process = process;
     this.#world.note(() => `${this.id} starts (start number ${this.#starts})`);
@@ -230,15 +249,22 @@ export class SimulatedNode {
     });
   }
 
-  /** Asks this node to found a cluster, as `quorate init` does. A failure (a QuorateError) is ignored. */
-  init(options: InitOptions): void {
+  /** Asks this node to found a cluster, as `quorate init` does. `done` gets the cluster id, or null after a refusal. */
+  init(options: InitOptions, done: (cluster: string | null) => void = () => {}): void {
     const process = this.#process;
     this.#world.kernel.promised();
     process?.self.run(() => {
       this.#world.note(() => `${this.id} is asked to found a cluster`);
-      process.running.init(options).catch((error: unknown) => {
-        if (!QuorateError.is(error)) this.#world.kernel.fail(error);
-      });
+      const answer = (cluster: string | null, words: string): void => {
+        if (!process.self.isAlive) return;
+        this.#world.note(() => `${this.id} answers init: ${words}`);
+        done(cluster);
+      };
+      process.running.init(options).then(
+        ({ clusterId }) => answer(clusterId, `cluster ${clusterId}`),
+        (error: unknown) =>
+          QuorateError.is(error) ? answer(null, error.message) : this.#world.kernel.fail(error),
+      );
     });
   }
 

@@ -47,6 +47,7 @@ export class Tally {
   refusals = 0;
   events = 0;
   readonly faults = new Map<string, number>();
+  readonly situations = new Map<string, number>();
 
   add(result: RunResult): void {
     this.runs += 1;
@@ -59,12 +60,15 @@ export class Tally {
     this.grants += result.locks.grants;
     this.refusals += result.locks.refusals;
     this.events += result.events;
-    for (const [kind, count] of Object.entries(result.faults)) {
-      this.faults.set(kind, (this.faults.get(kind) ?? 0) + count);
-    }
+    addTo(this.faults, result.faults);
+    addTo(this.situations, result.situations);
   }
 
   get simulatedHours(): number {
     return this.simulatedMs / 3_600_000;
   }
+}
+
+function addTo(sums: Map<string, number>, counts: Readonly<Record<string, number>>): void {
+  for (const [name, count] of Object.entries(counts)) sums.set(name, (sums.get(name) ?? 0) + count);
 }

@@ -21,7 +21,25 @@ export interface RunResult {
   readonly locks: LockFigures;
   /** How often each kind of fault had an effect. */
   readonly faults: Readonly<Record<string, number>>;
+  /** How often each situation came up. */
+  readonly situations: Readonly<Partial<Record<Situation, number>>>;
 }
+
+/** The situations at the edges of a cluster's life that a run can reach. */
+export const SITUATIONS = [
+  'clusters founded by one node',
+  'clusters that grew',
+  'clusters that lost their majority',
+  'runs beyond what Raft tolerates',
+  'directories emptied or damaged',
+  'older copies put back',
+  'backups restored',
+  'restored clusters that served',
+  'second histories',
+  'nodes stopped by a fork',
+] as const;
+
+export type Situation = (typeof SITUATIONS)[number];
 
 export interface LockFigures {
   /** The number of different fencing tokens that were granted to clients. */

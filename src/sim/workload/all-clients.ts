@@ -166,7 +166,7 @@ export function hireCrew(
     });
   });
   const watchers = watching.map(
-    (host) => new Watcher({ host, endpoints, world, draws: random.stream(`watcher ${host}`) }),
+    (host) => new Watcher({ host, endpoints, world, draws: random.stream(`watcher ${host}`), recording }),
   );
   const crowds = Array.from({ length: crowding }, (_, place) => {
     const host = `m${place + 1}`;

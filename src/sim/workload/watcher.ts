@@ -17,6 +17,7 @@ import { LawBroken } from '../laws/model/law.ts';
 import { type WatchSight, type WatchStory, wordsOf } from '../laws/service/watches.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import { anyRange, member, one, SET } from './requests/keys.ts';
+import type { Recording } from './recording/recorded-caller.ts';
 import { ClientMachine } from './recording/simulated-client.ts';
 import type { ClientWorld } from './recording/simulated-client.ts';
 
@@ -41,6 +42,7 @@ interface WatcherParts {
   readonly endpoints: readonly string[];
   readonly world: ClientWorld;
   readonly draws: RandomStream;
+  readonly recording: Pick<Recording, 'broken'>;
 }
 
 export class Watcher implements WatchStory {
@@ -53,6 +55,7 @@ export class Watcher implements WatchStory {
   readonly #machine: ClientMachine;
   readonly #world: ClientWorld;
   readonly #draws: RandomStream;
+  readonly #recording: WatcherParts['recording'];
   readonly #creditBytes: number;
   readonly #progressMs: number;
   #socket: SimulatedSocket | null = null;
@@ -63,7 +66,7 @@ export class Watcher implements WatchStory {
   #parts: WatchEvent[] = [];
   #working = false;
 
-  constructor({ host, endpoints, world, draws }: WatcherParts) {
+  constructor({ host, endpoints, world, draws, recording }: WatcherParts) {
     this.watcher = host;
     const narrow = draws.pick([() => one(member(draws)), () => anyRange(draws)]);
     this.range = draws.chance(NARROW_PERCENT) ? narrow() : draws.pick([EVERYTHING, SET]);
@@ -74,6 +77,7 @@ export class Watcher implements WatchStory {
     this.#endpoints = endpoints;
     this.#world = world;
     this.#draws = draws;
+    this.#recording = recording;
     this.#machine = new ClientMachine(host, world.kernel, { followsStream: true });
     this.sights.push({ type: 'from', revision: this.#next });
   }
@@ -196,7 +200,7 @@ export class Watcher implements WatchStory {
 
   #broken(sentence: string): void {
     const { kernel } = this.#world;
-    kernel.fail(
+    this.#recording.broken(
       new LawBroken(
         'watches report each revision once and in order',
         null,

@@ -1,6 +1,6 @@
-import type { Entry } from '../../../raft/contract/entry.ts';
+import type { Entry, MembershipEntry } from '../../../raft/contract/entry.ts';
 import type { Membership } from '../../../raft/contract/membership.ts';
-import type { LogIndex, MemberId } from '../../../raft/contract/types.ts';
+import type { MemberId } from '../../../raft/contract/types.ts';
 import type { Observation } from '../../laws/model/law.ts';
 import type { Committed } from './judge-run.ts';
 
@@ -8,9 +8,10 @@ import type { Committed } from './judge-run.ts';
 export class Archive {
   readonly #committed: Committed[] = [];
   #membership: Membership | null = null;
-  #founders: readonly MemberId[] | null = null;
-  /** The highest index at which any node has written a membership entry, committed or not. */
-  #changeAt: LogIndex = 0;
+  #founders: readonly MemberId[] = [];
+  readonly #confirmed = new Set<MemberId>();
+  /** The membership entries that any node has written beyond the last committed entry. */
+  #proposed: readonly MembershipEntry[] = [];
 
   /** All committed entries from index 1 on, each with the time at which it was first applied. */
   get committed(): readonly Committed[] {
@@ -22,18 +23,23 @@ export class Archive {
     return this.#membership;
   }
 
-  /**
-   * Whether a membership change is in progress: its entry is uncommitted, or the membership is joint. The simulator
-   * damages no data during a change. A quorum then needs a majority of both the old and the new voters, so the loss of
-   * one data directory could stop any Raft cluster permanently.
-   */
-  get isChanging(): boolean {
-    return this.#changeAt > this.#committed.length || (this.#membership?.outgoing ?? []).length > 0;
+  /** The voters of the last committed membership; empty until a founder has opened its log. */
+  get voters(): readonly MemberId[] {
+    return this.#membership?.voters ?? this.#founders;
   }
 
-  /** The initial voters of the cluster; null until one of them has opened its log. */
-  get founders(): readonly MemberId[] | null {
-    return this.#founders;
+  /**
+   * Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. A joint
+   * membership has two lists.
+   */
+  get electorates(): readonly (readonly MemberId[])[] {
+    const proposed = this.#proposed.flatMap(({ membership }) => [membership.voters, membership.outgoing]);
+    return [this.voters, this.#membership?.outgoing ?? [], ...proposed].filter(({ length }) => length > 0);
+  }
+
+  /** Whether a committed membership that is not joint has ever had this voter. */
+  hasConfirmed(member: MemberId): boolean {
+    return this.#founders.includes(member) || this.#confirmed.has(member);
   }
 
   /**
@@ -43,7 +49,11 @@ export class Archive {
   keep(entry: Entry, now: number): void {
     if (entry.index !== this.#committed.length + 1) return;
     this.#committed.push({ entry, atMs: now });
-    if (entry.kind === 'membership') this.#membership = entry.membership;
+    this.#proposed = this.#proposed.filter(({ index }) => index > entry.index);
+    if (entry.kind !== 'membership') return;
+    this.#membership = entry.membership;
+    if (entry.membership.outgoing.length === 0)
+      for (const id of entry.membership.voters) this.#confirmed.add(id);
   }
 
   /**
@@ -54,7 +64,8 @@ export class Archive {
   completed(observation: Observation): Observation {
     if (observation.type === 'persist') {
       for (const entry of observation.write.append)
-        if (entry.kind === 'membership') this.#changeAt = Math.max(this.#changeAt, entry.index);
+        if (entry.kind === 'membership' && entry.index > this.#committed.length)
+          this.#proposed = [...this.#proposed, entry];
     }
     if (observation.type !== 'started') return observation;
     const [first] = observation.recovered.memberships;

@@ -28,6 +28,8 @@ export interface Story {
   /** The periods without faults and without after-effects of earlier faults. */
   readonly calm: readonly Calm[];
   readonly watchers: readonly WatchStory[];
+  /** False if the cluster has not recovered from its faults, so that watchers may still lack changes. */
+  readonly hasRecovered: boolean;
 }
 
 /** A watcher must have received every change that was committed at least this long before the end of the run. */
@@ -43,7 +45,7 @@ export interface Calm {
  */
 export function judgeRun(
   plan: Plan,
-  { history, committed, nodes, calm, watchers }: Story,
+  { history, committed, nodes, calm, watchers, hasRecovered }: Story,
   nowMs: number,
 ): LeaseTimes {
   const log = committed.flatMap(({ entry, atMs }): TimedEntry[] => {
@@ -62,7 +64,7 @@ export function judgeRun(
     return machine === undefined ? [] : [{ node: id, machine }];
   });
   checkReplicas(log, replicas, nowMs, { sessionLimits });
-  checkWatches(log, watchers, { nowMs, dueMs: nowMs - TOLD_WITHIN_MS, sessionLimits });
+  checkWatches(log, watchers, { nowMs, dueMs: hasRecovered ? nowMs - TOLD_WITHIN_MS : 0, sessionLimits });
   return checkLeaseTimes(
     log,
     (fromMs, toMs) => calm.reduce((sum, each) => sum + overlapMs(each, fromMs, toMs), 0),

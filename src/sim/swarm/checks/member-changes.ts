@@ -5,6 +5,7 @@ import { nameOf } from '../../../wire/names/member-id.ts';
 import { LawBroken } from '../../laws/model/law.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { Plan } from '../plan/plan.ts';
+import type { Archive } from './archive.ts';
 
 /**
  * The time allowed for a node to join as a voter. It covers three delays:
@@ -34,6 +35,16 @@ export function presentIn(
   if (committed === null) return nodes.slice(0, size);
   const members = membersOf(committed).map(nameOf);
   return nodes.filter(({ id }) => members.includes(id));
+}
+
+/**
+ * Checks a node that has just reported that it is ready. An operator may now take down the next node, so the cluster
+ * must no longer need the vote that this node replaces. @throws LawBroken
+ */
+export function readyHasVote({ member }: SimulatedNode, archive: Archive, nowMs: number): void {
+  if (archive.hasConfirmed(member)) return;
+  const sentence = 'it reports that it is ready, but no final membership with its vote is committed';
+  throw new LawBroken('a ready node has a committed vote', member, nowMs, sentence);
 }
 
 /** Checks that the last committed membership is not joint and has no learners left. @throws LawBroken */

@@ -1,150 +1,106 @@
-/** Tracks nodes whose stored data the simulator has damaged, until they are voters again with a new data directory. */
+/**
+ * Tracks the nodes whose stored data the simulator has damaged or replaced, and whether the others are still a
+ * majority. A node counts as damaged until it is a voter again with a new data directory.
+ */
 import type { MemberId } from '../../../raft/contract/types.ts';
+import { hasOthers } from '../../../storage/directory/replacement.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import { LawBroken } from '../../laws/model/law.ts';
-import type { Observation } from '../../laws/model/law.ts';
 
 /**
  * The error codes with which a node refuses to open its data directory. They fail the run unless the simulator has
  * damaged that directory.
  */
 const REFUSALS: ReadonlySet<string> = new Set(['WRONG_NODE', 'FORMAT_UNSUPPORTED', 'DATA_DIR_UNUSABLE']);
+/** The error codes with which a node reports lost data if it knows no other node to get the data from. */
+const LOSSES: ReadonlySet<string> = new Set(['CORRUPT', 'RECOVERING']);
+
+export interface Electorates {
+  /** The voters of the last committed membership; empty until the cluster is founded. */
+  readonly voters: readonly MemberId[];
+  /** Every list of voters of which the cluster needs a majority now, or will once a proposed change is committed. */
+  readonly electorates: readonly (readonly MemberId[])[];
+}
 
 export class DamagedNodes {
   readonly #nodes: readonly SimulatedNode[];
-  /** Returns the voters of the last committed membership. */
-  readonly #voters: () => readonly MemberId[];
-  readonly #isChanging: () => boolean;
-  /** The damaged nodes, each with the member id that it had when it was damaged. */
-  readonly #damaged = new Map<SimulatedNode, MemberId>();
-  /**
-   * The nodes that have opened their log as cluster members. The simulator damages no data until all initial nodes are
-   * in this set. Wiping a directory earlier could legitimately cause the cluster to be founded a second time.
-   */
-  readonly #founded = new Set<SimulatedNode>();
-  /**
-   * The node whose data directory was replaced by an older copy; null once this rollback is detected. Until then the
-   * simulator damages no other data, because the peers need their stored data to detect the rollback.
-   */
-  #older: { readonly node: SimulatedNode; readonly member: MemberId } | null = null;
+  readonly #cluster: Electorates;
+  readonly #damaged = new Set<SimulatedNode>();
+  /** The member ids whose data the simulator has damaged. They never count as intact again. */
+  readonly #lost = new Set<MemberId>();
 
-  /** `isChanging` returns whether a membership change has begun and is not yet complete. */
-  constructor(nodes: readonly SimulatedNode[], voters: () => readonly MemberId[], isChanging: () => boolean) {
-    this.#isChanging = isChanging;
+  constructor(nodes: readonly SimulatedNode[], cluster: Electorates) {
     this.#nodes = nodes;
-    this.#voters = voters;
-  }
-
-  /** True once all initial nodes have joined the cluster. Until then no node is expected to serve clients. */
-  get areFounded(): boolean {
-    return this.#founded.size >= this.#voters().length;
+    this.#cluster = cluster;
   }
 
   /** True while at least one damaged node has not recovered. */
   get areSome(): boolean {
-    this.#letGo();
-    return this.#damaged.size > 0;
+    return this.#nodes.some((node) => this.isRecovering(node));
   }
 
   /**
-   * Returns whether the simulator may damage the node's data now. A majority of the voters must stay undamaged. If the
-   * result is true, the node is recorded as damaged.
+   * Whether the intact nodes of a founded cluster can elect a leader. Otherwise the cluster must stay safe, but need not
+   * serve.
    */
-  mayAdd(node: SimulatedNode): boolean {
-    if (!this.areFounded || node.running?.core === null || this.#older !== null) return false;
-    if (this.#isChanging()) return false;
-    this.#letGo();
-    const most = (this.#voters().length - 1) >> 1;
-    if (!this.#damaged.has(node) && this.#damaged.size >= most) return false;
-    this.#damaged.set(node, node.member);
-    return true;
+  get leaveMajority(): boolean {
+    const { electorates } = this.#cluster;
+    if (this.#lost.size === 0) return true;
+    const isKnown = this.#nodes.some(({ member, disk }) => !this.#lost.has(member) && disk.knowsItsCluster);
+    return isKnown && electorates.every((voters) => this.#isMajority(voters, null));
+  }
+
+  isLost(member: MemberId): boolean {
+    return this.#lost.has(member);
+  }
+
+  /** Whether the cluster keeps an intact majority if this node loses its data now. */
+  canSpare(node: SimulatedNode): boolean {
+    const { electorates } = this.#cluster;
+    if (electorates.length === 0 || node.running?.core === null) return false;
+    return electorates.every((voters) => this.#isMajority(voters, node.member));
   }
 
   /**
    * Returns whether the simulator may ask the leader to remove the node now. A majority of the remaining voters must be
    * undamaged. The leader cannot check this: it learns of the damage only when the damaged node starts again.
    */
-  mayRemove(node: SimulatedNode): boolean {
-    this.#letGo();
-    const remaining = this.#voters().filter((voter) => voter !== node.member).length;
-    const damaged = [...this.#damaged.keys()].filter((other) => other !== node).length;
-    return damaged === 0 || 2 * damaged < remaining;
+  mayRemove({ member }: SimulatedNode): boolean {
+    const remaining = this.#cluster.voters.filter((voter) => voter !== member);
+    return this.#isMajority(remaining, null);
   }
 
-  /**
-   * Removes the nodes that have recovered from `#damaged`. A node has recovered when it is a voter under a new member
-   * id, which it gets with a new data directory. A node that runs on an older copy of its directory has not recovered,
-   * even if that copy's member id is a voter.
-   */
-  #letGo(): void {
-    for (const [node, before] of this.#damaged) {
-      const isBack = node.member !== before && this.#voters().includes(node.member);
-      if (isBack && this.#older?.node !== node) this.#damaged.delete(node);
-    }
+  #isMajority(voters: readonly MemberId[], without: MemberId | null): boolean {
+    return 2 * voters.filter((voter) => voter !== without && !this.#lost.has(voter)).length > voters.length;
   }
 
-  started(id: MemberId): void {
-    const node = this.#nodes.find(({ member }) => member === id);
-    if (node !== undefined) this.#founded.add(node);
-  }
-
-  /** Records that the node's directory was rolled back to an older copy. `member` is the member id in that copy. */
-  putBack(node: SimulatedNode, member: MemberId): void {
-    this.#older = { node, member };
-  }
-
-  /**
-   * Whether the invariant checks must skip this event, because its node runs on an older copy of its data directory.
-   * The simulator has deliberately removed durable data from that node, so the node would fail the checks. Its peers
-   * must ignore it until it has a new directory.
-   */
-  countsForNothing({ type, node }: Observation): boolean {
-    if (this.#older?.member !== node || type === 'ended') return false;
-    return true;
-  }
-
-  /**
-   * Records that a node has opened a data directory with the member id `member`. If the node was running on an older
-   * copy of its directory, a new member id shows that it has discarded that copy.
-   */
-  opened(member: MemberId): void {
-    if (this.#older !== null && this.#older.node.member === member && this.#older.member !== member)
-      this.#older = null;
+  /** Records that the simulator damages or replaces the node's directory. */
+  add(node: SimulatedNode): void {
+    this.#damaged.add(node);
+    if (node.hasOpened) this.#lost.add(node.member);
   }
 
   /** Whether the node was damaged and is not yet a voter again. */
   isRecovering(node: SimulatedNode): boolean {
-    this.#letGo();
+    const isBack = !this.#lost.has(node.member) && this.#cluster.voters.includes(node.member);
+    if (isBack) this.#damaged.delete(node);
     return this.#damaged.has(node);
   }
 
-  /**
-   * Returns whether a node's exit with this error code is expected, because the simulator damaged the node's data. If
-   * so, also empties the node's data directory, as an operator would after this error.
-   */
+  /** Returns whether a node's exit with this error code is expected, because the simulator damaged the node's data. */
   excuses(node: SimulatedNode, code: string): boolean {
-    if (!this.#damaged.has(node) || !REFUSALS.has(code)) return false;
-    node.emptyDirectory();
-    return true;
+    const isAlone = !hasOthers(node.disk.identity, node.settings.peers.length > 1);
+    return this.#damaged.has(node) && (REFUSALS.has(code) || (isAlone && LOSSES.has(code)));
   }
 
   /**
-   * Checks at the end of a run that every member is running and is a voter. Damaged nodes must have recovered by now,
-   * because a majority was never damaged at the same time.
+   * Checks at the end of a run that every member is running and is a voter. Damaged nodes must have recovered by now if
+   * a majority was never damaged at the same time.
    * @throws LawBroken
    */
   areBack(members: readonly SimulatedNode[], nowMs: number): void {
-    if (this.#older !== null) {
-      const sentence = 'it runs on an older copy of its directory and has not detected it';
-      throw new LawBroken(
-        'a node detects an older copy of its directory',
-        this.#older.member,
-        nowMs,
-        sentence,
-      );
-    }
     for (const { member, running } of members) {
-      const hasVote = this.#voters().includes(member);
+      const hasVote = this.#cluster.voters.includes(member);
       if (running !== null && running.core !== null && hasVote) continue;
       const state =
         running === null ? 'down' : `${running.status().phase} and ${running.status().waitingFor}`;

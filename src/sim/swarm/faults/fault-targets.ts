@@ -1,10 +1,14 @@
 /** The parts of the simulation that the fault injector (`Nemesis`) acts on. */
 import type { MemberId } from '../../../raft/contract/types.ts';
+import type { DiskImage } from '../../disk/index.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
 import type { Network } from '../../network/network.ts';
 import type { Climate } from '../../network/weather.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 import type { Hosts } from '../plan/blocked-pairs.ts';
+import type { DamagedNodes } from './damaged-nodes.ts';
+import type { InitOperator } from './init-operator.ts';
+import type { Restores } from './restores.ts';
 
 export interface FaultTargets {
   readonly kernel: Kernel;
@@ -14,15 +18,15 @@ export interface FaultTargets {
   /** The network's normal delays and losses. */
   readonly climate: Climate;
   note(this: void, line: () => string): void;
-  /**
-   * Asks for permission to damage this node's data. Permission is refused if, for example, no majority would stay
-   * intact. If it is granted, the node is recorded as damaged, and may then refuse to open its directory.
-   */
-  mayDestroy(this: void, node: SimulatedNode): boolean;
-  /** Returns whether a majority of the voters would still have their data after this node's removal. */
-  mayRemove(this: void, node: SimulatedNode): boolean;
+  readonly damaged: DamagedNodes;
+  readonly inits: InitOperator;
+  readonly restores: Restores;
+  /** Returns the nodes of the last committed membership. */
+  members(this: void): readonly SimulatedNode[];
+  /** Reports that the node's directory is damaged or replaced. The node may then refuse to open it. */
+  lose(this: void, node: SimulatedNode): void;
   /** Reports that the node's directory was rolled back to an older copy, which belongs to `member`. */
-  putBack(this: void, node: SimulatedNode, member: MemberId): void;
+  putBack(this: void, node: SimulatedNode, member: MemberId, copy: DiskImage): void;
   /** Starts the node unless it is running. */
   revive(this: void, node: SimulatedNode): void;
   /** Makes the overload clients send a burst of requests every `everyMs`; null stops the bursts. */

@@ -43,6 +43,12 @@ export class MixedVersions {
     if (observation.type === 'applied') this.#applied(observation.entry, nowMs);
   }
 
+  /** Tracks the highest level without checking it, for a cluster that may have two histories. */
+  follow(observation: Observation): void {
+    if (observation.type !== 'persist') return;
+    for (const entry of observation.write.append) this.#level = Math.max(this.#level, levelIn(entry));
+  }
+
   #persisted(entries: readonly Entry[], nowMs: number): void {
     for (const entry of entries) {
       const level = levelIn(entry);

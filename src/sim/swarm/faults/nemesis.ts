@@ -1,7 +1,6 @@
 /** The fault injector. Starts and ends the scheduled faults of a run, and counts the faults that took effect. */
 import type { LogIndex } from '../../../raft/contract/types.ts';
 import { SOUND_DISK } from '../../disk/index.ts';
-import type { Damage } from '../../disk/index.ts';
 import type { Death, SimulatedNode } from '../../node/simulated-node.ts';
 import type { Active } from './active-fault.ts';
 import {
@@ -11,7 +10,7 @@ import {
   crashInTruncation,
   damageAtMoment,
 } from './triggered-faults.ts';
-import { DirectoryCopies, memberIn } from './directory-copies.ts';
+import { DirectoryFaults } from './directory-faults.ts';
 import type { Fault, Harm, HarmKind, Whom } from '../plan/faults.ts';
 import * as effects from '../plan/harm-effects.ts';
 import { setWeather } from './set-weather.ts';
@@ -26,7 +25,7 @@ const LOOK_EVERY_MS = 50;
 
 export class Nemesis {
   readonly #victims: FaultTargets;
-  readonly #copies: DirectoryCopies;
+  readonly #directories: DirectoryFaults;
   readonly #active = new Set<Active>();
   readonly #counts = new Map<HarmKind, number>();
   /** Faults that have ended may still have effects until this time, for example a slow sync that is still running. */
@@ -34,7 +33,7 @@ export class Nemesis {
 
   constructor(victims: FaultTargets) {
     this.#victims = victims;
-    this.#copies = new DirectoryCopies(victims.nodes);
+    this.#directories = new DirectoryFaults(victims);
   }
 
   /** How often each kind of fault had an effect. */
@@ -60,7 +59,7 @@ export class Nemesis {
         `fault: ${JSON.stringify(fault.harm)} for ${fault.forMs} ms${node === null ? '' : `, on ${node.id}`}`,
     );
     const active: Active = { fault, node, sinceMs: kernel.now(), down: true, watches: [] };
-    if (node !== null && !this.#strike(node, active)) return;
+    if (!(node === null ? this.#strikeGroup(active) : this.#strike(node, active))) return;
     this.#counts.set(fault.harm.kind, (this.#counts.get(fault.harm.kind) ?? 0) + 1);
     this.#active.add(active);
     if (fault.harm.kind === 'flap') this.#flap(active, fault.harm.everyMs);
@@ -83,7 +82,7 @@ export class Nemesis {
       node.awaken();
       this.#victims.revive(node);
     }
-    this.#copies.take();
+    this.#directories.takeCopies();
     const isStopping = this.#victims.nodes.some((node) => node.isStopping);
     return Math.max(isStopping ? STOP_MS_MAX : 0, this.#slowUntilMs - this.#victims.kernel.now());
   }
@@ -115,7 +114,9 @@ export class Nemesis {
         return true;
       case 'lying disk': {
         const damage = { kind: 'lost end', beyond: harm.beyond } as const;
-        active.watches.push(atStep(node, harm.steps, () => void this.#destroy(node, damage, 'power cut')));
+        active.watches.push(
+          atStep(node, harm.steps, () => void this.#directories.damage(node, damage, 'power cut')),
+        );
         return true;
       }
       case 'stop':
@@ -135,10 +136,10 @@ export class Nemesis {
         this.#clog(node, forMs);
         return true;
       case 'damage':
-        if (harm.moment === 'at once') return this.#destroy(node, harm.damage);
+        if (harm.moment === 'at once') return this.#directories.damage(node, harm.damage);
         active.watches.push(
           damageAtMoment(node, harm.moment, () => {
-            this.#destroy(node, harm.damage);
+            this.#directories.damage(node, harm.damage);
             this.#victims.kernel.schedule(forMs, () => this.#victims.revive(node));
           }),
         );
@@ -147,7 +148,15 @@ export class Nemesis {
         this.#after(active, harm.lateMs, () => node.stop());
         return true;
       case 'copied directory':
-        return this.#replaceByCopy(node, harm.of);
+        return this.#directories.copy(node, harm.of);
+      case 'rolling replacement':
+        return this.#directories.roll(node, active);
+      case 'second init':
+        return this.#victims.inits.ask(node);
+      case 'growth':
+        if (this.#victims.members().includes(node)) return false;
+        active.watches.push(changeMembers(node, this.#victims, 'add'));
+        return true;
       case 'short disk':
         return node.freeBytes !== null;
       case 'other members':
@@ -170,8 +179,24 @@ export class Nemesis {
       case 'deaf clients':
       case 'flood':
       case 'climate':
+      case 'emptied directories':
+      case 'older copies':
+      case 'restored backup':
         return true;
     }
+  }
+
+  /** Applies a fault that has no single target. Returns false if it has no effect. */
+  #strikeGroup(active: Active): boolean {
+    const { harm } = active.fault;
+    if (harm.kind === 'emptied directories') return this.#directories.empty(harm, active);
+    if (harm.kind === 'restored backup') return this.#directories.restoreLater(harm, active);
+    if (harm.kind !== 'older copies') return true;
+    active.down = false;
+    return this.#directories.putBackLater(harm, active, () => {
+      active.down = harm.isApart;
+      this.#apply();
+    });
   }
 
   #crash(node: SimulatedNode, death: Death): boolean {
@@ -197,25 +222,6 @@ export class Nemesis {
       active.watches.push(crashInTruncation(node, harm, died));
     }
     this.#setLinksLater(active, 'up', active.fault.forMs);
-  }
-
-  #destroy(node: SimulatedNode, damage: Damage, death: Death = 'kill'): boolean {
-    if (!this.#victims.mayDestroy(node)) return false;
-    node.crash(death);
-    return node.disk.damage(damage);
-  }
-
-  #replaceByCopy(node: SimulatedNode, of: 'itself' | 'another'): boolean {
-    const { nodes, mayDestroy, putBack } = this.#victims;
-    // Take the directory of a running peer only. An earlier fault may have given a stopped peer an old copy of this
-    // node's directory. Copying it back would roll this node back without the invariant checks knowing (see `putBack`).
-    const other = nodes.find((each) => each !== node && each.isRunning);
-    const copy = of === 'itself' ? this.#copies.of(node) : (other?.disk.snapshot() ?? null);
-    if (copy === null || !mayDestroy(node)) return false;
-    node.crash('kill');
-    node.disk.restore(copy);
-    if (of === 'itself') putBack(node, memberIn(copy));
-    return true;
   }
 
   #resetNowAndThen(active: Active, host: string, everyMs: number): void {

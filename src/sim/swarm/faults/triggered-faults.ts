@@ -98,15 +98,16 @@ const ASK_EVERY_MS = 100;
 const VOTERS_LEAST = 2;
 
 /**
- * Removes the node from the cluster if it is a member, and adds it otherwise. The request is sent to the current leader
- * again and again until the returned function is called.
+ * Removes the node from the cluster if it is a member, and adds it otherwise; `only` restricts that to adding. The
+ * request is sent to the current leader again and again until the returned function is called.
  */
 export function changeMembers(
   node: SimulatedNode,
-  { kernel, nodes, mayRemove }: Pick<FaultTargets, 'kernel' | 'nodes' | 'mayRemove'>,
+  { kernel, nodes, damaged }: Pick<FaultTargets, 'kernel' | 'nodes' | 'damaged'>,
+  only?: 'add',
 ): Unwatch {
   let isOver = false;
-  let wish: MemberWish | null = null;
+  let wish: MemberWish | null = only === undefined ? null : { type: only, id: node.id };
   const ask = (): void => {
     if (isOver) return;
     kernel.schedule(ASK_EVERY_MS, ask);
@@ -114,7 +115,7 @@ export function changeMembers(
     const membership = leader?.running?.core?.raft.status().membership;
     if (leader === undefined || membership === undefined) return;
     wish ??= { type: membersOf(membership).includes(node.member) ? 'remove' : 'add', id: node.id };
-    const isRemovable = membership.voters.length > VOTERS_LEAST && mayRemove(node);
+    const isRemovable = membership.voters.length > VOTERS_LEAST && damaged.mayRemove(node);
     if (wish.type === 'add' || isRemovable) leader.changeMembers(wish);
   };
   ask();

@@ -17,6 +17,13 @@ export function blockedPairs(harm: Harm, self: Host, hosts: Hosts): readonly Dir
       const rest = hosts.nodes.filter((host) => !group.includes(host));
       return between(group, harm.clientsToo ? [...rest, ...hosts.clients.slice(0, 2)] : rest);
     }
+    case 'older copies': {
+      const group = hostsOf([...harm.group, ...harm.behind]);
+      return between(
+        group,
+        hosts.nodes.filter((host) => !group.includes(host)),
+      );
+    }
     case 'isolate':
       return isolation(self, harm.way, hosts);
     case 'flap':
@@ -62,6 +69,11 @@ export function blockedPairs(harm: Harm, self: Host, hosts: Hosts): readonly Dir
     case 'broken transfer':
     case 'other members':
     case 'other version':
+    case 'growth':
+    case 'second init':
+    case 'emptied directories':
+    case 'rolling replacement':
+    case 'restored backup':
       return [];
   }
 }

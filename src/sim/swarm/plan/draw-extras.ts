@@ -20,9 +20,8 @@ export const EXTRA_KINDS: readonly HarmKind[] = [
 /** The percentage of seeds that get each extra kind of fault. */
 const PERCENT = 30;
 /**
- * Overrides `PERCENT` for membership changes and for upgrades, so that fewer seeds get these faults. Both write
- * membership entries to the log, and the simulator damages no data while a membership change is in progress. Frequent
- * changes would therefore leave too few runs that test damaged data.
+ * Overrides `PERCENT` for membership changes and for upgrades, so that fewer seeds get these faults. A run with
+ * membership changes has no fixed majority whose service could be checked during faults.
  */
 const PERCENT_OF: { readonly [kind in HarmKind]?: number } = { 'other members': 15, 'other version': 15 };
 /** The earliest start of the faults generated in this file, in milliseconds. It gives the cluster time to form. */

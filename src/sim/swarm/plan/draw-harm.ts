@@ -109,6 +109,15 @@ export function drawHarm(
       return { kind, whom: draws.chance(50) ? size + draws.below(SPARES) : whom };
     case 'other version':
       return { kind, whom, levelMax: draws.pick([LEVELS.max, NEXT_LEVEL, NEXT_LEVEL, NEXT_LEVEL]) };
+    case 'emptied directories':
+      return { kind, group: draws.chance(25) ? allOf(size) : drawGroup(draws, size) };
+    case 'older copies':
+      return { kind, ...drawOlderCopies(draws, size) };
+    case 'restored backup':
+      return { kind, ...drawRestoredNodes(draws, size), times: draws.between(1, 2) };
+    case 'growth':
+    case 'second init':
+    case 'rolling replacement':
     case 'stop':
     case 'sleep':
     case 'clog':
@@ -126,10 +135,44 @@ function drawWhom(draws: RandomStream, size: number): Whom {
 
 /** Returns a random subset of the node numbers that is neither empty nor the whole cluster. */
 function drawGroup(draws: RandomStream, size: number): readonly number[] {
-  const all = Array.from({ length: size }, (_, i) => i);
-  const group = all.filter(() => draws.chance(50));
+  const group = allOf(size).filter(() => draws.chance(50));
   if (group.length === 0 || group.length === size) return [draws.below(size)];
   return group;
+}
+
+function allOf(size: number): readonly number[] {
+  return Array.from({ length: size }, (_, i) => i);
+}
+
+function drawOlderCopies(
+  draws: RandomStream,
+  size: number,
+): Omit<Extract<Harm, { kind: 'older copies' }>, 'kind'> {
+  const isApart = draws.chance(70);
+  // The first node alone may have been the whole cluster when the first copies were made.
+  if (draws.chance(25)) return { group: [0], behind: [], of: 'first', isApart };
+  const of = draws.pick(['now', 'now', 'first'] as const);
+  if (draws.chance(40))
+    return { group: draws.chance(25) ? allOf(size) : drawGroup(draws, size), behind: [], of, isApart };
+  // The smallest majority, of which some nodes get copies and the others miss writes.
+  const first = draws.below(size);
+  const majority = allOf((size >> 1) + 1).map((place) => (first + place) % size);
+  const copied = draws.between(1, majority.length);
+  return { group: majority.slice(0, copied), behind: majority.slice(copied), of, isApart };
+}
+
+/** Restores on all nodes, on all but one that keeps running, or as a second cluster beside the first. */
+function drawRestoredNodes(
+  draws: RandomStream,
+  size: number,
+): Pick<Extract<Harm, { kind: 'restored backup' }>, 'group' | 'members'> {
+  const one = draws.below(size);
+  return draws.pick([
+    { group: allOf(size + SPARES), members: 'all' },
+    { group: allOf(size + SPARES).filter((node) => node !== one), members: 'all' },
+    { group: [one], members: 'group' },
+    { group: drawGroup(draws, size), members: 'group' },
+  ] as const);
 }
 
 function drawPairs(draws: RandomStream, size: number): readonly (readonly [number, number])[] {

@@ -11,6 +11,7 @@ import type { RandomStream } from '../../kernel/random.ts';
 import { CALM } from '../../network/weather.ts';
 import { BOUNDED } from '../../workload/requests/levels.ts';
 import { withAbsence } from './draw-absence.ts';
+import { drawEdges, EDGE_KINDS } from './draw-edges.ts';
 import { drawCrowds, drawExtras, EXTRA_KINDS } from './draw-extras.ts';
 import { drawHarm } from './draw-harm.ts';
 import { HARM_KINDS, SPARES } from './faults.ts';
@@ -19,7 +20,7 @@ import { drawHeavyLoad, HEAVY_KINDS, NOT_HEAVY } from './heavy-load.ts';
 import type { Plan, Round, Timing } from './plan.ts';
 
 export interface PlanOptions {
-  /** The initial number of nodes. @default 3 or 5, chosen at random */
+  /** The initial number of nodes. @default 1, 3 or 5, chosen at random */
   readonly size?: number;
   /** The length of the run in virtual milliseconds, excluding the final checks. @default 120,000 */
   readonly durationMs?: number;
@@ -54,7 +55,8 @@ export interface PlanOptions {
    */
   readonly locks?: 'often' | 'never';
   /**
-   * `never` omits the fault kinds in draw-extras.ts, to reproduce seeds that were recorded before these kinds existed.
+   * `never` omits the fault kinds in draw-extras.ts and draw-edges.ts, to reproduce seeds that were recorded before
+   * these kinds existed.
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
@@ -110,7 +112,8 @@ const SNAPSHOT_LOG_BYTES: readonly number[] = [1_000, 3_000, 10_000];
 export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
   const source = new RandomSource(seed);
   const shape = source.stream('shape');
-  const size = options.size ?? shape.pick([3, 3, 5]);
+  // A single founder grows to `size` nodes.
+  const size = options.size === undefined || options.size === 1 ? shape.pick([3, 3, 5]) : options.size;
   const rounds = roundsOf(options.durationMs ?? DURATION_MS);
   const kinds = drawKinds(source.stream('kinds'), kindsFor(options));
   const isLight = options.load === 'light';
@@ -123,12 +126,21 @@ export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
     ...drawFaults(source.stream('faults'), kinds, rounds, size),
     ...(extras === 'never' ? [] : drawExtras(source, options.kinds, { rounds, size })),
   ];
-  const faults = withAbsence(drawn, source.stream('absence'), kinds, { rounds, size, timing });
+  const edges = drawEdges(source, extras === 'never' ? [] : options.kinds, {
+    rounds,
+    size,
+    founders: options.size,
+  });
+  const faults = [
+    ...withAbsence(drawn, source.stream('absence'), kinds, { rounds, size, timing }),
+    ...edges.faults,
+  ];
+  const nodes = faults.some(({ harm }) => harm.kind === 'other members') ? size + SPARES : edges.grown;
   return {
     ...(options.load === 'heavy' ? drawHeavyLoad(source.stream('heavy load')) : NOT_HEAVY),
     seed,
-    size,
-    spares: faults.some(({ harm }) => harm.kind === 'other members') ? SPARES : 0,
+    size: edges.founders,
+    spares: nodes - edges.founders,
     timing,
     clients,
     watchers: watches === 'never' ? 0 : WATCHERS,
@@ -162,7 +174,9 @@ function roundsOf(durationMs: number): readonly Round[] {
  * waits for a log compaction.
  */
 function kindsFor({ snapshots, load, kinds: wanted }: PlanOptions): readonly HarmKind[] {
-  const all = (wanted ?? HARM_KINDS).filter((kind) => !EXTRA_KINDS.includes(kind));
+  const all = (wanted ?? HARM_KINDS).filter(
+    (kind) => !EXTRA_KINDS.includes(kind) && !EDGE_KINDS.includes(kind),
+  );
   if (wanted !== undefined) return all;
   const kinds = load === 'heavy' ? all : all.filter((kind) => !HEAVY_KINDS.includes(kind));
   return snapshots === 'never' ? kinds.filter((kind) => kind !== 'left behind') : kinds;

@@ -152,9 +152,41 @@ export type Harm =
   | { readonly kind: 'other version'; readonly whom: Whom; readonly levelMax: number }
   /**
    * Replaces the node's data directory with a copy. For 'itself', the copy is the node's own directory as of the end of
-   * the previous fault phase. For 'another', it is a peer's current directory.
+   * the previous fault phase. For 'another', it is a peer's current directory. Never affects a majority.
    */
-  | { readonly kind: 'copied directory'; readonly whom: Whom; readonly of: 'itself' | 'another' };
+  | { readonly kind: 'copied directory'; readonly whom: Whom; readonly of: 'itself' | 'another' }
+  /** Adds a spare node with `member add`. The founders keep their original list of peers. */
+  | { readonly kind: 'growth'; readonly whom: Whom }
+  /** Runs `init` on this node while the first `init` has not finished. */
+  | { readonly kind: 'second init'; readonly whom: Whom }
+  /** Kills the nodes in `group` and empties their directories, even if they are a majority. */
+  | { readonly kind: 'emptied directories'; readonly group: readonly number[] }
+  /** Empties the node's directory, and the next member's at the moment when the node is ready again, and so on. */
+  | { readonly kind: 'rolling replacement'; readonly whom: Whom }
+  /**
+   * Replaces the directories of `group` with older copies after a third of the fault's duration, even if they are a
+   * majority. The copies are from the start of the fault (`now`), or from when the cluster first served (`first`). The
+   * nodes in `behind` are down until then, and miss writes. With `isApart`, the two groups are then cut off from the
+   * other nodes, so that they can begin a history of their own.
+   */
+  | {
+      readonly kind: 'older copies';
+      readonly group: readonly number[];
+      readonly behind: readonly number[];
+      readonly of: 'now' | 'first';
+      readonly isApart: boolean;
+    }
+  /**
+   * Saves a backup, and restores it `times` times, each after another third of the fault's duration. The members in
+   * `group` get the restored directories, and the others keep running. The new cluster consists of all former members,
+   * or only of `group`.
+   */
+  | {
+      readonly kind: 'restored backup';
+      readonly group: readonly number[];
+      readonly members: 'all' | 'group';
+      readonly times: number;
+    };
 
 export type HarmKind = Harm['kind'];
 
@@ -201,4 +233,10 @@ export const HARM_KINDS: readonly HarmKind[] = [
   'broken transfer',
   'other members',
   'other version',
+  'growth',
+  'second init',
+  'emptied directories',
+  'rolling replacement',
+  'older copies',
+  'restored backup',
 ];

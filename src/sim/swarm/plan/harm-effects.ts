@@ -5,7 +5,8 @@ import type { Fault, Harm } from './faults.ts';
 
 /** Whether the fault waits for an event instead of ending after `forMs`. It ends with the fault phase at the latest. */
 export function waits(harm: Harm): boolean {
-  if (['crash in truncation', 'left behind', 'broken transfer'].includes(harm.kind)) return true;
+  if (['crash in truncation', 'left behind', 'broken transfer', 'rolling replacement'].includes(harm.kind))
+    return true;
   return harm.kind === 'damage' && harm.moment !== 'at once';
 }
 

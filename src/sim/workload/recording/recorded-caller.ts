@@ -25,6 +25,8 @@ import type { Asked } from '../requests/operations.ts';
 
 export interface Recording {
   readonly kernel: Kernel;
+  /** Reports a request that is sent now, as it would be recorded if it never got an answer. */
+  sent?(operation: ClientOperation): void;
   record(operation: ClientOperation): void;
   nextCallId(): number;
   note(line: () => string): void;
@@ -68,6 +70,7 @@ export class RecordedCaller {
     const callMs = this.#recording.kernel.now();
     const call = { client: `${this.#name}.${this.#lives}`, callId, callMs };
     this.#recording.note(() => `${call.client} asks ${callId}: ${textOf(asked)}, within ${timeoutMs} ms`);
+    this.#recording.sent?.(unanswered(asked, call));
     this.#open += 1;
     try {
       return await this.#ask(asked, timeoutMs, call);
@@ -186,11 +189,14 @@ export class RecordedCaller {
   }
 
   #neverHeard(asked: Asked, call: Call): null {
-    const returnMs = Number.POSITIVE_INFINITY;
-    this.#recording.record({ ...call, returnMs, ...recorded(asked), outcome: { type: 'unknown' } });
+    this.#recording.record(unanswered(asked, call));
     this.#lives += 1;
     return null;
   }
+}
+
+function unanswered(asked: Asked, call: Call): ClientOperation {
+  return { ...call, returnMs: Number.POSITIVE_INFINITY, ...recorded(asked), outcome: { type: 'unknown' } };
 }
 
 type Recorded =
@@ -218,4 +224,5 @@ const UNEXPECTED: ReadonlySet<string> = new Set([
   'INVALID_ARGUMENT',
   'PROTOCOL_MISMATCH',
   'WRONG_CLUSTER',
+  'HISTORY_FORKED',
 ]);

@@ -23,6 +23,8 @@ export interface Reach {
   readonly discover: boolean;
   readonly sessions: boolean;
   readonly sessionTtlMs: number;
+  /** The id of the only cluster that the client accepts. @default the first that answers */
+  readonly cluster?: string;
 }
 
 type ClientTraits = Required<Pick<HostProcess, 'followsStream' | 'caller'>>;
@@ -65,7 +67,7 @@ export function simulatedDriver(
   machine: ClientMachine,
   world: ClientWorld,
   random: RandomStream,
-  { seeds, discover, sessions, sessionTtlMs }: Reach,
+  { seeds, discover, sessions, sessionTtlMs, cluster }: Reach,
 ): Driver {
   return new Driver(simulatedPlatform(machine, world, random), {
     seeds,
@@ -73,7 +75,7 @@ export function simulatedDriver(
     discover,
     sessions,
     sessionTtlMs,
-    clusterId: null,
+    clusterId: cluster ?? null,
     clientName: machine.host,
   });
 }

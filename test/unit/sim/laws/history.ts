@@ -75,6 +75,10 @@ export class History {
     return this.#add({ type: 'founded', node: nodeId(node), directory, cluster });
   }
 
+  restores(node: string, last: string): this {
+    return this.#add({ type: 'restored', node: nodeId(node), last: position(last), digest: '' });
+  }
+
   reads(node: string, from: number, log: string): this {
     return this.#add({ type: 'read', node: nodeId(node), from, entries: logOf(log) });
   }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { EDGE_KINDS } from '../../../../src/sim/swarm/plan/draw-edges.ts';
 import { EXTRA_KINDS } from '../../../../src/sim/swarm/plan/draw-extras.ts';
 import { HARM_KINDS } from '../../../../src/sim/swarm/plan/faults.ts';
 import type { Fault } from '../../../../src/sim/swarm/plan/faults.ts';
@@ -13,7 +14,7 @@ function kindsOf(plans: readonly Plan[]): readonly string[] {
 }
 
 function isExtra({ harm }: Fault): boolean {
-  return EXTRA_KINDS.includes(harm.kind);
+  return EXTRA_KINDS.includes(harm.kind) || EDGE_KINDS.includes(harm.kind);
 }
 
 describe('a simulation plan', () => {
@@ -23,9 +24,9 @@ describe('a simulation plan', () => {
     expect(new Set(texts).size).toBe(SEEDS.length);
   });
 
-  test('has three or five nodes by default, and every kind of fault over many seeds', () => {
+  test('has one, three or five founders by default, and every kind of fault over many seeds', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed));
-    expect(new Set(plans.map(({ size }) => size))).toEqual(new Set([3, 5]));
+    expect(new Set(plans.map(({ size }) => size))).toEqual(new Set([1, 3, 5]));
     expect(kindsOf(plans)).toEqual(HARM_KINDS.filter((kind) => !HEAVY_KINDS.includes(kind)).toSorted());
     expect(drawPlan(7, { size: 5 }).size).toBe(5);
   });
@@ -70,8 +71,19 @@ describe('a simulation plan', () => {
 
   test('has spare nodes exactly if it has membership changes', () => {
     const plans = SEEDS.map((seed) => drawPlan(seed));
-    for (const plan of plans) expect(plan.spares > 0).toBe(kindsOf([plan]).includes('other members'));
-    expect(plans.filter(({ spares }) => spares > 0).length).toBeLessThan(0.25 * SEEDS.length);
+    for (const plan of plans)
+      expect(plan.spares > 0).toBe(
+        kindsOf([plan]).some((kind) => ['other members', 'growth'].includes(kind)),
+      );
+    expect(plans.filter(({ spares }) => spares > 0).length).toBeLessThan(0.5 * SEEDS.length);
+  });
+
+  test('with one founder adds every other node, up to three or five', () => {
+    for (const seed of SEEDS) {
+      const { size, spares, faults } = drawPlan(seed, { size: 1, kinds: ['growth'] });
+      const added = new Set(faults.map(({ harm }) => (harm.kind === 'growth' ? harm.whom : null)));
+      expect([size, ...added]).toEqual(spares === 2 ? [1, 1, 2] : [1, 1, 2, 3, 4]);
+    }
   });
 
   test('has the optional kinds of faults in some seeds or on request, and they leave its other faults unchanged', () => {

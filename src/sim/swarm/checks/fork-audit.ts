@@ -1,0 +1,160 @@
+/**
+ * Checks what must happen after a cluster has got two histories. Once all faults have ended:
+ *
+ * - A leader and a node of another history do not both go on if one is a member of the other's cluster. One stops.
+ * - A stopped node and the leader that lists it both raise the alarm.
+ * - After the operator has emptied the stopped nodes, a majority of one history elects a leader, and all its members
+ *   catch up.
+ */
+import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
+import type { MemberId, RaftStatus } from '../../../raft/index.ts';
+import { nameOf } from '../../../wire/names/member-id.ts';
+import type { Kernel } from '../../kernel/kernel.ts';
+import { areForked, includes, type Point } from '../../laws/histories/history-tree.ts';
+import { LawBroken } from '../../laws/model/law.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+
+const STOPS = 'one of two histories stops';
+const ALARM = 'a fork raises the alarm';
+const CONVERGES = 'a majority of one history recovers';
+const LOOK_MS = 500;
+
+/** A node whose Raft core is running. */
+interface Serving {
+  readonly node: SimulatedNode;
+  readonly status: RaftStatus;
+  readonly past: Point;
+}
+
+interface Flaw {
+  readonly law: string;
+  readonly node: SimulatedNode;
+  readonly sentence: string;
+}
+
+export class ForkAudit {
+  readonly #nodes: readonly SimulatedNode[];
+  readonly #pastOf: (name: string) => Point | null;
+  readonly #withinMs: number;
+  /** When each present flaw was first seen. A flaw breaks its law if it lasts for `#withinMs`. */
+  #sinceMs = new Map<string, number>();
+  /** The last entry of each leader at the previous check. Its followers must have applied it by now. */
+  #due = new Map<SimulatedNode, Point>();
+  #isRepairing = false;
+
+  constructor(nodes: readonly SimulatedNode[], pastOf: (name: string) => Point | null, withinMs: number) {
+    this.#nodes = nodes;
+    this.#pastOf = pastOf;
+    this.#withinMs = withinMs;
+  }
+
+  /** Reports that faults or the operator act on the nodes, which restarts all deadlines. */
+  disturbed(): void {
+    this.#sinceMs.clear();
+  }
+
+  /**
+   * Ends a run. Waits until the nodes have done what they must do by themselves. Then calls `empty` for each stopped
+   * node, and waits until the cluster has recovered as far as it can. `check` must keep being called meanwhile.
+   */
+  async repair(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
+    for (;;) {
+      await kernel.run(kernel.now() + LOOK_MS);
+      const isSettled = this.#sinceMs.size === 0;
+      const stopped = this.#nodes.filter(({ isForked }) => isForked);
+      if (this.#isRepairing ? stopped.length > 0 : isSettled) {
+        this.#isRepairing = true;
+        this.disturbed();
+        for (const node of stopped) empty(node);
+      } else if (isSettled) return;
+    }
+  }
+
+  /** Call it at least every 500 ms while there are no faults. @throws LawBroken */
+  check(nowMs: number): void {
+    const serving = this.#nodes.flatMap((node): Serving[] => {
+      const [status, past] = [node.running?.core?.raft.status(), this.#pastOf(node.id)];
+      return status === undefined || past === null ? [] : [{ node, status, past }];
+    });
+    const leaders = serving.filter(({ status }) => status.role === 'leader');
+    const flaws = [
+      ...leaders.flatMap((leader) => [...rivalsOf(leader, serving), ...this.#silentAbout(leader)]),
+      ...(this.#isRepairing ? leaders.flatMap((leader) => this.#missingFrom(leader)) : []),
+      ...(this.#isRepairing ? serving.flatMap((each) => leaderless(each, serving)) : []),
+    ];
+    this.#due = new Map(leaders.map(({ node, past }) => [node, past]));
+    const sinceMs = new Map<string, number>();
+    for (const { law, node, sentence } of flaws) {
+      const key = `${law} ${node.id}`;
+      const firstMs = this.#sinceMs.get(key) ?? nowMs;
+      sinceMs.set(key, firstMs);
+      if (nowMs - firstMs >= this.#withinMs)
+        throw new LawBroken(law, node.member, nowMs, `for ${this.#withinMs} ms without faults, ${sentence}`);
+    }
+    this.#sinceMs = sinceMs;
+  }
+
+  #silentAbout(leader: Serving): readonly Flaw[] {
+    const stopped = this.#namedBy(leader).filter((node) => node.isForked && isWith(node, leader));
+    return stopped.flatMap((node): Flaw[] => {
+      const isKnown = leader.node.running?.status().forks.some(({ peer }) => peer === node.id) === true;
+      const isSaid = (node.running?.status().forks.length ?? 0) > 0;
+      const silent = isSaid ? leader.node : node;
+      return isKnown && isSaid
+        ? []
+        : [{ law: ALARM, node, sentence: `it has stopped, and ${silent.id} lists no fork` }];
+    });
+  }
+
+  /** Finds the members that have no vote or do not keep up. A directory of another cluster is left to the operator. */
+  #missingFrom(leader: Serving): readonly Flaw[] {
+    const due = this.#due.get(leader.node) ?? leader.past;
+    return this.#namedBy(leader).flatMap((node): Flaw[] => {
+      const past = this.#pastOf(node.id);
+      const isVoter = leader.status.membership.voters.includes(node.member);
+      if (!isWith(node, leader) || (isVoter && past !== null && includes(past, due))) return [];
+      const { phase = 'down', waitingFor = '' } = node.running?.status() ?? {};
+      const sentence = `it does not follow ${leader.node.id} as a voter: it is ${phase} ${waitingFor}`;
+      return [{ law: CONVERGES, node, sentence }];
+    });
+  }
+
+  #namedBy({ status }: Serving): readonly SimulatedNode[] {
+    const names = membersOf(status.membership).map(nameOf);
+    return this.#nodes.filter(({ id }) => names.includes(id));
+  }
+}
+
+/** Whether the node belongs to the leader's cluster, or to none. */
+function isWith(node: SimulatedNode, { past }: Serving): boolean {
+  return (node.running?.status().clusterId ?? past.cluster) === past.cluster;
+}
+
+function rivalsOf(leader: Serving, serving: readonly Serving[]): readonly Flaw[] {
+  const names = membersOf(leader.status.membership).map(nameOf);
+  return serving
+    .filter(({ node, past }) => names.includes(node.id) && areForked(past, leader.past))
+    .map(({ node }) => ({
+      law: STOPS,
+      node,
+      sentence: `it runs beside ${leader.node.id}, which leads another history`,
+    }));
+}
+
+/** Reports a node whose history has a running majority in every membership that its nodes know, but no leader. */
+function leaderless({ node, past }: Serving, serving: readonly Serving[]): readonly Flaw[] {
+  const side = serving.filter((other) => other.past.cluster === past.cluster && !areForked(other.past, past));
+  if (
+    side.some((one) => one.status.role === 'leader' || side.some((other) => areForked(one.past, other.past)))
+  )
+    return [];
+  const ids = side.map(({ status }) => status.id);
+  const isMajority = (voters: readonly MemberId[]): boolean =>
+    voters.length === 0 || 2 * voters.filter((id) => ids.includes(id)).length > voters.length;
+  const memberships = side.map(({ status }) => status.membership);
+  if (!memberships.every(({ voters, outgoing }) => isMajority(voters) && isMajority(outgoing))) return [];
+  const voters = [...new Set(memberships.flatMap(votersOf))].join(', ');
+  return [
+    { law: CONVERGES, node, sentence: `a majority of ${voters} runs with one history, but has no leader` },
+  ];
+}

@@ -1,0 +1,192 @@
+/**
+ * Saves backups and restores them with the product's code (server/backups/restored-directories.ts). A backup is the
+ * committed log up to some index; replaying it gives the state that `quorate snapshot save` would have written.
+ */
+import { createStateMachine, type StateMachine } from '../../../kv/index.ts';
+import type { SessionLimits } from '../../../kv/sessions/session-table.ts';
+import type { Entry, Membership } from '../../../raft/index.ts';
+import { type Restored, restoreInto } from '../../../server/backups/restored-directories.ts';
+import { type DataDirectory, openDataDirectory } from '../../../storage/index.ts';
+import { decodeEnvelope } from '../../../wire/log/envelope.ts';
+import { formatEndpoint } from '../../../wire/names/endpoints.ts';
+import { type DiskImage, SimulatedDisk } from '../../disk/index.ts';
+import type { RandomSource } from '../../kernel/random.ts';
+import { RestoredClusters } from '../../laws/histories/restored-clusters.ts';
+import type { SimulatedNode } from '../../node/simulated-node.ts';
+import type { HolderWorld } from '../../workload/lease-holder.ts';
+import type { Recording } from '../../workload/recording/recorded-caller.ts';
+import {
+  ClientMachine,
+  type ClientWorld,
+  simulatedDriver,
+} from '../../workload/recording/simulated-client.ts';
+import { TICKETS } from '../../workload/requests/guarded.ts';
+import { type Inheritance, RestoreClient } from '../../workload/restore-client.ts';
+import { NEXT_LEVEL } from '../plan/draw-harm.ts';
+
+/** The time of day at which every run begins. */
+const BEGIN_MS = Date.UTC(2026, 6, 1);
+const PAGE = { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 };
+
+export type Backup = readonly Entry[];
+
+export interface RestoreWorld extends ClientWorld, Pick<HolderWorld, 'aheadMs'> {
+  readonly random: RandomSource;
+  readonly nodes: readonly SimulatedNode[];
+  readonly sessionLimits: SessionLimits;
+  readonly snapshotChunkBytes: number;
+  readonly recording: Recording;
+  /** Returns the committed log of the first cluster. */
+  log(this: void): readonly Entry[];
+  /** Called before the directories of `hosts` are replaced. The nodes are down. */
+  restored(this: void, restored: Restored, hosts: readonly SimulatedNode[]): void;
+}
+
+export class Restores {
+  readonly clients: RestoreClient[] = [];
+  readonly #world: RestoreWorld;
+  readonly #law: RestoredClusters;
+  #begun = 0;
+  /** Restores run one after another, as an operator's commands do. */
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(world: RestoreWorld) {
+    this.#world = world;
+    this.#law = new RestoredClusters(() => world.kernel.now());
+  }
+
+  /** Returns null if nothing is committed yet. */
+  save(): Backup | null {
+    const log = this.#world.log();
+    if (log.length === 0) return null;
+    this.#world.recording.note(() => `the operator saves a backup up to index ${log.length}`);
+    return log;
+  }
+
+  /** Makes a new cluster of `members`, and starts those of them that are in `hosts`. The others keep their data. */
+  restore(backup: Backup, hosts: readonly SimulatedNode[], members: readonly SimulatedNode[]): void {
+    const { kernel } = this.#world;
+    kernel.promised();
+    this.#running = this.#running.then(() => this.#restore(backup, hosts, members)).catch(kernel.fail);
+  }
+
+  async #restore(
+    backup: Backup,
+    hosts: readonly SimulatedNode[],
+    members: readonly SimulatedNode[],
+  ): Promise<void> {
+    const { nodes, recording, log } = this.#world;
+    this.#begun += 1;
+    this.#law.issued(this.#replay(log()).revision);
+    const machine = this.#replay(backup);
+    const taken = { leases: leasesIn(machine), tokens: tokensIn(machine) };
+    const { images, ...restored } = await this.#fill(machine, backup, members);
+    const { genesis, start } = restored;
+    recording.note(
+      () =>
+        `the operator restores the backup as cluster ${genesis.clusterId} of ${namesOf(members)}, ` +
+        `from revision ${start.revision} on, and starts it on ${namesOf(hosts)}`,
+    );
+    for (const { running } of nodes) this.#law.issued(running?.core?.machine.revision ?? 0);
+    this.#law.begins(start.revision);
+    for (const node of hosts) node.crash('kill');
+    this.#world.restored(restored, hosts);
+    this.#connect(hosts, { cluster: genesis.clusterId, ...taken });
+    for (const [node, image] of images) {
+      if (!hosts.includes(node)) continue;
+      node.disk.restore(image);
+      node.start();
+    }
+  }
+
+  /** Returns the state after `log`, and tells the law which leases the first cluster has granted. */
+  #replay(log: readonly Entry[]): StateMachine {
+    const machine = createStateMachine(this.#world.sessionLimits);
+    for (const entry of log) {
+      const { clusterTimeMs, requests } =
+        entry.kind === 'command' ? decodeEnvelope(entry.data) : { clusterTimeMs: 0, requests: [] };
+      for (const reply of machine.apply(entry.index, clusterTimeMs, requests, entry.term))
+        if (reply.type === 'leaseGrant') this.#law.granted(reply.lease, 'the first cluster');
+    }
+    return machine;
+  }
+
+  async #fill(
+    machine: StateMachine,
+    backup: Backup,
+    members: readonly SimulatedNode[],
+  ): Promise<Restored & { readonly images: ReadonlyMap<SimulatedNode, DiskImage> }> {
+    const { kernel, random } = this.#world;
+    const name = `restore ${this.#begun}`;
+    const disks = members.map((node) => ({ node, disk: new SimulatedDisk(`${name} ${node.id}`, random) }));
+    const directories: DataDirectory[] = [];
+    for (const { node, disk } of disks) {
+      const options = {
+        path: node.settings.dataDir,
+        nodeId: node.id,
+        randomBytes: () => Buffer.from(node.nextIncarnation(), 'hex'),
+        schedule: (delayMs: number, task: () => void) => kernel.schedule(delayMs, task),
+        disk: disk.attach(kernel),
+        snapshotChunkBytes: this.#world.snapshotChunkBytes,
+        levels: { ...node.levels, max: NEXT_LEVEL },
+      };
+      directories.push(await openDataDirectory(options));
+    }
+    const draws = random.stream(name);
+    const restored = await restoreInto(directories, {
+      machine,
+      manifest: { last: backup.at(-1) ?? { index: 0, term: 0 }, membership: membershipIn(backup) },
+      clusterName: members[0]?.settings.clusterName ?? '',
+      members: members.map(({ id, settings }) => ({ id, address: settings.peerListen })),
+      timeOfDayMs: BEGIN_MS + Math.floor(kernel.now()),
+      randomBytes: (count) => draws.bytes(count),
+    });
+    await Promise.all(directories.map((directory) => directory.close()));
+    machine.close();
+    return { ...restored, images: new Map(disks.map(({ node, disk }) => [node, disk.snapshot()])) };
+  }
+
+  #connect(hosts: readonly SimulatedNode[], inheritance: Inheritance): void {
+    const { kernel, random, recording, aheadMs } = this.#world;
+    const host = `r${this.#begun}`;
+    const seeds = hosts.map(({ settings }) => formatEndpoint(settings.clientListen));
+    const reach = {
+      seeds,
+      discover: true,
+      sessions: true,
+      sessionTtlMs: 60_000,
+      cluster: inheritance.cluster,
+    };
+    const driver = simulatedDriver(new ClientMachine(host, kernel), this.#world, random.stream(host), reach);
+    const client = new RestoreClient({ driver, inheritance, law: this.#law, recording, aheadMs });
+    this.clients.push(client);
+    client.work();
+  }
+}
+
+function membershipIn(backup: Backup): Membership {
+  const last = backup.findLast((entry) => entry.kind === 'membership');
+  return last?.membership ?? { voters: [], outgoing: [], learners: [] };
+}
+
+function leasesIn(machine: StateMachine): Inheritance['leases'] {
+  const result = machine.query({ type: 'leaseList', after: null, limit: PAGE.pageRecordsMax }, PAGE);
+  return result.type === 'leaseList' ? result.leases : [];
+}
+
+function tokensIn(machine: StateMachine): Inheritance['tokens'] {
+  const scan = {
+    type: 'scan',
+    range: TICKETS,
+    limit: 0,
+    reverse: false,
+    keysOnly: true,
+    countOnly: false,
+  } as const;
+  const result = machine.query(scan, PAGE);
+  return result.type === 'scan' ? result.records.map(({ createRevision }) => createRevision) : [];
+}
+
+function namesOf(nodes: readonly SimulatedNode[]): string {
+  return nodes.map(({ id }) => id).join(', ');
+}

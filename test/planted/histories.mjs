@@ -1,0 +1,64 @@
+/** Bugs that give a cluster a second history, or let two histories mix. The bugs of a restore are in kv.mjs. */
+
+/** @param {readonly string[]} kinds @param {number} [size] @returns {import('./bug.mjs').Finder} */
+function simulated(kinds, size) {
+  return { simulator: { load: 'light', kinds, ...(size === undefined ? {} : { size }) } };
+}
+
+/** @type {readonly import('./bug.mjs').Bug[]} */
+export const HISTORIES = [
+  {
+    name: 'history-empty-founders-found',
+    harm: 'Founders that have lost their directories found a second cluster without init, and serve an empty store.',
+    file: 'src/server/cluster/founding.ts',
+    find: "this.#step({ type: 'start', stored });",
+    replace: "this.#step({ type: 'start', stored }); this.attemptInit(0);",
+    also: [
+      {
+        file: 'src/server/cluster/founding.ts',
+        find: "this.#step({ type: 'linkUp', hello });",
+        replace: "this.#step({ type: 'linkUp', hello }); this.attemptInit(0);",
+      },
+    ],
+    finder: simulated(['growth', 'emptied-directories']),
+  },
+  {
+    name: 'history-fork-not-detected',
+    harm: 'A node with another history follows the leader. It loses acknowledged writes, or serves a different state.',
+    file: 'src/server/cluster/forks.ts',
+    find: 'const index = forkPoint(own, report.outline);',
+    replace: 'const index = own.lastIndex < 0 ? 0 : null;',
+    also: [
+      {
+        file: 'src/raft/dispatch.ts',
+        find: 'if (contradictsCommitted(core, message)) {',
+        replace: 'if (false) {',
+      },
+    ],
+    finder: simulated(['older-copies'], 3),
+  },
+  {
+    name: 'history-term-ids-not-compared',
+    harm: 'Two histories that have reached the same term look alike, so a node appends to a different past.',
+    file: 'src/server/node/node-core.ts',
+    find: 'termId: randomUint32(host),',
+    replace: 'termId: 0,',
+    finder: simulated(['older-copies', 'crash'], 3),
+  },
+  {
+    name: 'history-lone-copy-goes-on',
+    harm: 'An old copy of the first node, from when it was alone, leads beside the others under the same cluster id.',
+    file: 'src/server/cluster/peers.ts',
+    find: 'if (aboutHistory !== null) return aboutHistory;',
+    replace: '',
+    finder: simulated(['growth', 'older-copies'], 1),
+  },
+  {
+    name: 'history-ready-before-vote-is-committed',
+    harm: 'A replaced node is ready before its vote is committed. Replacing the next node then leaves no majority.',
+    file: 'src/server/status/readiness.ts',
+    find: 'return isSettled && membership.voters.includes(id);',
+    replace: 'return membership.voters.includes(id);',
+    finder: simulated(['rolling-replacement'], 3),
+  },
+];
