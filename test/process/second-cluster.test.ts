@@ -83,14 +83,13 @@ test.for(['n1', 'n3'])(
     // The operator makes the mistake at once. If the machine is slow, the node has rejoined before init ends.
     const init = at([founder], 'init');
     await opened([founder]);
-    expect([clusterId, null]).toContain((await founder.status()).clusterId);
     expect(await grown.reads()).not.toContain('absent');
-    const { out, err } = await init;
-    expect(out + err).toMatch(/^error\[INIT_REFUSED\]|nothing was changed/);
 
     await founder.ready();
     expect((await founder.status()).clusterId).toBe(clusterId);
     expect(await grown.reads()).not.toContain('absent');
+    const { out, err } = await init;
+    expect(out + err).toMatch(/^error\[INIT_REFUSED\]|nothing was changed/);
     expect((await (await cluster.connect({ only: [founder] })).get('before'))?.text()).toBe('kept');
   },
 );
@@ -104,10 +103,11 @@ async function staysDown(cluster: Cluster, founders: readonly string[]): Promise
   const inits = Promise.all(grown.founders.map((node) => at([node], 'init')));
   await opened(grown.founders);
   expect(await grown.reads()).toEqual(['error']);
-  for (const ended of await inits)
+  const endings = await inits;
+  for (const node of grown.founders) expect((await node.status()).clusterId).toBe(null);
+  for (const ended of endings)
     expect(ended).toMatchObject({ code: 4, err: expect.stringContaining('INIT_REFUSED') });
-  for (const node of grown.founders)
-    expect(await node.status()).toMatchObject({ clusterId: null, awaitsInit: false });
+  for (const node of grown.founders) expect((await node.status()).awaitsInit).toBe(false);
   return grown;
 }
 

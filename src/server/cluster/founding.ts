@@ -163,6 +163,8 @@ export class Founding {
         this.#links.send(action.peer, { type: 'genesis', genesis: action.genesis });
         break;
       case 'tell':
+        // From now on the cluster may be founded, so an earlier objection must not be reported as the result.
+        if (action.message.type === 'initAgreed') this.#obstacle = null;
         this.#links.send(action.peer, action.message);
         break;
       case 'objected':
