@@ -57,18 +57,23 @@ export async function readStatus(node, timeoutMs) {
  * @template T @param {{ client: string, tls?: string | undefined }} node @param {Promise<T>} started
  */
 export async function initWhile(node, started) {
-  const ended = new AbortController();
+  const failed = new AbortController();
+  const state = { isSettled: false };
   const repeating = (async () => {
-    while (!ended.signal.aborted) {
-      const answer = await ask(node, 'POST', '/v1/init?minUptimeMs=0', ended.signal).catch(() => null);
+    while (!state.isSettled) {
+      const answer = await ask(node, 'POST', '/v1/init?minUptimeMs=0', failed.signal).catch(() => null);
       if (answer !== null) return;
       await sleep(INIT_AGAIN_MS);
     }
   })();
   try {
     return await started;
+  } catch (error) {
+    // After a success the open request is left to end by itself, so that the audit trail does not depend on chance.
+    failed.abort();
+    throw error;
   } finally {
-    ended.abort();
+    state.isSettled = true;
     await repeating;
   }
 }

@@ -9,7 +9,9 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 
 import { type Fields, SecuredNode, tokenOf, TOKENS } from './support/secured-node.ts';
 
+/** The harness founds the cluster as `cert:client`. */
 const RULES = `
+cert:client    all
 token:ops      all
 token:app      readwrite app/*
 token:reader   read app/*

@@ -60,6 +60,7 @@ test('the trail names the callers that wrote, were refused or changed the member
   ];
   expect(records).toMatchObject([
     { node: 'n1', audit: 'admin', caller: 'node', operation: 'accessRules' },
+    { audit: 'admin', ...byOps, operation: 'init', target: 'test', outcome: 'applied' },
     { audit: 'write', ...byApp, operation: 'put', keys: ['builds/1'], outcome: 'applied', revision },
     { audit: 'refused', ...byApp, operation: 'put', keys: ['config/db'], code: 'PERMISSION_DENIED' },
     { audit: 'admin', ...byOps, operation: 'compact', target: `revision ${revision}`, outcome: 'applied' },

@@ -49,7 +49,7 @@ export const CONTENDERS = {
     about: 'the same with access rules',
     requires: [],
     workloads: ['W3', 'R2'],
-    start: () => startQuorate({ env: { QUORATE_ACCESS_RULES: RULES } }),
+    start: () => startQuorate({ accessRules: RULES }),
   },
   quorateEtcd: {
     about: "this tree, asked by etcd's native Go client",

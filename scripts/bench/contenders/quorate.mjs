@@ -16,9 +16,9 @@ const MALLOC = [
 
 /**
  * Uses the default settings of `quorate start`. README.md lists the options of the process.
- * @param {Pick<import('../../harness/processes.mjs').ProcessOptions, 'nodes' | 'env' | 'main'>} [options]
+ * @param {Pick<import('../../harness/processes.mjs').ProcessOptions, 'nodes' | 'env' | 'main'> & { accessRules?: string }} [options]
  */
-export async function startQuorate({ nodes = 3, env = {}, main } = {}) {
+export async function startQuorate({ nodes = 3, env = {}, main, accessRules } = {}) {
   const cluster = await Cluster.start({
     name: 'bench',
     nodes,
@@ -27,6 +27,11 @@ export async function startQuorate({ nodes = 3, env = {}, main } = {}) {
     main,
   });
   try {
+    if (accessRules !== undefined) {
+      // The rules do not give the right to found a cluster, so the nodes get them afterwards.
+      await Promise.all(cluster.nodes.map((node) => node.stop()));
+      await Promise.all(cluster.nodes.map((node) => node.startWith(['--access-rules', accessRules])));
+    }
     await cluster.leader();
   } catch (error) {
     await cluster.dispose();

@@ -115,6 +115,7 @@ export class SecuredNode implements AsyncDisposable {
     const files = names.flatMap((name) => [`--${name}`, this.#fileOf(name)]);
     const [node = expect.unreachable('one node')] = this.#cluster.nodes;
     await node.start([...node.args, ...files, '--audit-writes', '*', '--trusted-proxies', '127.0.0.1']);
+    await this.trailUntil('"operation":"init"');
   }
 
   #fileOf(name: string): string {
