@@ -51,9 +51,12 @@ class Grown {
       await using db = await this.cluster.connect({ timeoutMs: 1_500, lazy: true });
       return (await db.get('before'))?.text() ?? 'absent';
     };
-    const failed = (error: unknown): string => (QuorateError.is(error) ? 'error' : String(error));
     return [...new Set(await Promise.all(Array.from({ length: 10 }, () => read().catch(failed))))];
   }
+}
+
+function failed(error: unknown): string {
+  return QuorateError.is(error) ? 'error' : String(error);
 }
 
 async function at(nodes: readonly LocalNode[], ...line: readonly string[]): Promise<Ended> {
