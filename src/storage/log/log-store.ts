@@ -213,6 +213,9 @@ export class DurableLog implements LogStore {
       if (this.#busy) this.#onIdle = resolve;
       else resolve();
     });
+    // The data directory keeps a closed log until it opens the next one. The callback would keep the caller's state
+    // machine in memory meanwhile, when the node needs the room for the state of a snapshot.
+    this.#gone = () => {};
     if (this.#failure === null) {
       await new Promise<void>((resolve) => {
         this.#watermark.flush(resolve);
