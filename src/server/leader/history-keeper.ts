@@ -15,10 +15,15 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 
 /**
- * The maximum number of compacted key changes (history events) that are freed in one event-loop turn. Freeing one takes
+ * The number of compacted key changes (history events) that an idle node frees in one turn. Freeing one takes
  * about 0.1 µs, so the total is about the cost of one request.
  */
 export const EVENTS_PER_TURN = 1_000;
+/**
+ * One more event is freed for this many bytes of log that were applied since the last turn. A node that replays a log
+ * adds keys much faster than the cluster did, and must free the keys that they replace at least as fast.
+ */
+const APPLIED_BYTES_PER_EVENT = 8;
 /**
  * The interval between event-loop turns while compacted history is being freed. This frees a million events a second,
  * more than a cluster can create.
@@ -54,6 +59,7 @@ export class HistoryKeeper {
   readonly #terms: HistoryTerms;
   readonly #propose: (operation: Operation) => void;
   #decideAt: Millis;
+  #appliedBytes = 0;
   #pieceAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor({ machine, view, terms, propose, now }: HistoryKeeperParts) {
@@ -70,11 +76,15 @@ export class HistoryKeeper {
 
   /**
    * Frees some compacted history, and proposes a `compact` if one is due. `told` is the position of the first change
-   * not yet sent to watches; history from there on is kept. Called once per event-loop turn, before proposals go to the
-   * Raft core.
+   * not yet sent to watches; history from there on is kept. `appliedBytes` is the size of all entries that this loop has
+   * applied. Called once per event-loop turn, before proposals go to the Raft core.
    */
-  turn(now: Millis, told: ChangePlace): void {
-    const freed = this.#machine.cleanUp(EVENTS_PER_TURN, told);
+  turn(now: Millis, told: ChangePlace, appliedBytes = 0): void {
+    let freed = this.#machine.cleanUp(EVENTS_PER_TURN, told);
+    let dueEvents = (appliedBytes - this.#appliedBytes) / APPLIED_BYTES_PER_EVENT;
+    this.#appliedBytes = appliedBytes;
+    for (; freed === EVENTS_PER_TURN && dueEvents >= EVENTS_PER_TURN; dueEvents -= EVENTS_PER_TURN)
+      freed = this.#machine.cleanUp(EVENTS_PER_TURN, told);
     this.#pieceAt = freed < EVENTS_PER_TURN ? Number.POSITIVE_INFINITY : now + PIECE_EVERY_MS;
     if (!this.#view.isLeader || now < this.#decideAt) return;
     this.#decideAt = now + DECIDE_EVERY_MS;

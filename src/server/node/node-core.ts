@@ -225,6 +225,7 @@ export class NodeCore implements RunningCore {
         // with the higher one, so that the node keeps deleting old snapshots and log entries until the shortage has
         // ended.
         isShort: () => isShort(this.#effects.freeBytes() ?? Infinity, diskReserveBytes, true),
+        isShortOfMemory: () => this.loop.space.isShortOfMemory,
         durableTerm: () => this.raft.status().durableTerm,
         isInDoubt: () => this.#effects.isInDoubt(),
         agreedIndex: () => this.#effects.agreedIndex(),

@@ -248,7 +248,7 @@ export class NodeLoop {
     if (this.#applier.isBehind) this.#apply([], now);
     this.#reads.turn(now);
     this.#clients.expire(now);
-    if (!this.#machine.isUnfinished) this.#keeper.turn(now, this.#clients.watches.told);
+    if (!this.#machine.isUnfinished) this.#keeper.turn(now, this.#clients.watches.told, this.#applier.bytes);
     this.#deadlines.turn(now);
     this.#promotions.turn(now);
     this.#stopping.turn(now);

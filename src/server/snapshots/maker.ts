@@ -48,6 +48,13 @@ const WORTHWHILE_SHARE = 1 / 4;
  * writing it. The pause is long because dry runs often find that a new snapshot would free no space.
  */
 const MEASURE_REST = 10;
+/**
+ * A snapshot in progress keeps the keys that were deleted and compacted after it began. A node that catches up from the
+ * log can add their successors before the snapshot is done, and has no room for both. So a node that is short of memory
+ * begins such a snapshot again once it has applied this much log, but only a few times in a row, so that one is finished.
+ */
+const RESTART_AFTER_BYTES = 1024 * 1024;
+const RESTARTS_MAX = 3;
 const NOTHING: LogSoFar = { bytes: 0, replayMs: 0 };
 /** A value below every revision. `#floorKnown` has this value until the size of a snapshot is first known. */
 const NEVER = -1;
@@ -70,6 +77,8 @@ export interface MakerOptions {
   readonly roomFor: (freesBytes: number) => number;
   /** Returns true while free disk space is low. */
   readonly isShort: () => boolean;
+  /** Returns true while keys nearly fill this node's heap. */
+  readonly isShortOfMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
   readonly noRoom: () => void;
@@ -121,6 +130,8 @@ interface Making {
   /** The number of rows in the state. */
   readonly rows: number;
   bytes: number;
+  /** True once all rows are written, and only the manifest is missing. */
+  isWhole: boolean;
 }
 
 export class SnapshotMaker {
@@ -140,6 +151,8 @@ export class SnapshotMaker {
   /** The number of rows in the state when the last snapshot was made or measured. */
   #rowsKnown = 0;
   #measureAt: Millis = 0;
+  /** How many snapshots were abandoned for lack of memory since the last complete one. */
+  #restarts = 0;
   #cancel: Cancel = () => {};
   #halted = false;
 
@@ -159,6 +172,7 @@ export class SnapshotMaker {
     this.#log = log;
     const { store, isWaitedFor, machine, durableTerm, committedAtStart } = this.#options;
     if (machine.appliedIndex < committedAtStart) return;
+    if (this.#making !== null && this.#holdsTooMuch(this.#making)) return this.#abandon(this.#making);
     const makesRoom = this.#makesRoom();
     const isWanted = store.hasLost || isWaitedFor(machine.appliedIndex) || makesRoom === 'yes';
     const isDue = isWanted || this.#isLogLong;
@@ -179,6 +193,25 @@ export class SnapshotMaker {
       `the ${isWritten ? 'snapshot' : 'measurement of a snapshot'} at entry ${now.last.index} begins: ${this.#reason}`,
     );
     this.#begin(now, isWritten);
+  }
+
+  #holdsTooMuch({ log, facts, isWhole }: Making): boolean {
+    const { machine, isShortOfMemory } = this.#options;
+    if (isWhole || this.#restarts === RESTARTS_MAX || this.#log.bytes - log.bytes < RESTART_AFTER_BYTES)
+      return false;
+    return isShortOfMemory() && machine.history.floor > facts.floor;
+  }
+
+  /** Ends a snapshot without a pause. It is still due, so the next turn begins another one. */
+  #abandon({ id }: Making): void {
+    const { store, failed, explain } = this.#options;
+    explain?.(
+      { about: 'snapshots' },
+      `snapshot ${id} is abandoned: it keeps compacted keys, and memory is short`,
+    );
+    this.#restarts += 1;
+    this.#end();
+    store.discard(id).catch(failed);
   }
 
   get #reason(): string {
@@ -271,6 +304,7 @@ export class SnapshotMaker {
       roomBytes: this.#roomBytes,
       rows: this.#rows,
       bytes: 0,
+      isWhole: false,
     };
     makingPace.begin(this.#expectedBytes);
     this.#step(this.#making);
@@ -334,6 +368,7 @@ export class SnapshotMaker {
   #finish(making: Making): void {
     const { capture, writer, facts } = making;
     capture.release();
+    making.isWhole = true;
     if (writer === null) return this.#measured(making);
     writer.finish(facts).then(
       (manifest) => this.#finished(making, manifest),
@@ -346,6 +381,7 @@ export class SnapshotMaker {
     this.#end();
     this.#rowsKnown = rows;
     this.#logBefore = log;
+    this.#restarts = 0;
     this.#backoff.succeeded();
     this.#expectedBytes = manifest.bytes;
     this.#floorKnown = manifest.floor;

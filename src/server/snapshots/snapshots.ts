@@ -31,6 +31,8 @@ export interface SnapshotsOptions {
   readonly roomFor: (freesBytes: number) => number;
   /** Returns true while disk space is low. The node then deletes the snapshots and the log that it can do without. */
   readonly isShort: () => boolean;
+  /** Returns true while keys nearly fill this node's heap. */
+  readonly isShortOfMemory: () => boolean;
   /** Returns the term that is stored on this node's disk. */
   readonly durableTerm: () => Term;
   /** Returns true if another node's state differs from this node's, and no majority shows which state is right. */

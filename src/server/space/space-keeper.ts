@@ -88,6 +88,11 @@ export class SpaceKeeper {
     return [...this.#shortPeers.keys(), ...(this.#own.size > 0 ? [this.#view.self] : [])].toSorted();
   }
 
+  /** Whether this node itself is short of memory for keys. */
+  get isShortOfMemory(): boolean {
+    return this.#own.has('memory');
+  }
+
   /** Returns the members that are known to be short of `resource`, including this node; sorted. */
   shortOf(resource: Resource): readonly MemberId[] {
     const peers = [...this.#shortPeers].filter(([, { of }]) => of.has(resource)).map(([id]) => id);

@@ -56,6 +56,23 @@ test('expired history is removed in limited steps per turn, and the loop sleeps 
   expect(EVENTS_PER_TURN).toBe(1_000);
 });
 
+test('a node that applies much log in a turn frees as much more of the expired history', () => {
+  const machine = written(4_500);
+  const keeper = new HistoryKeeper({
+    machine,
+    view: viewOf(false),
+    terms: { keptMs: 1, keptRevisions: 1, isFull: () => false },
+    propose: () => expect.unreachable('a follower decides nothing'),
+    now: 0,
+  });
+  apply(machine, { type: 'compact', revision: machine.revision });
+  const left = [16_000, 16_000].map((appliedBytes, now) => {
+    keeper.turn(now, Infinity, appliedBytes);
+    return machine.history.eventCount;
+  });
+  expect(left).toEqual([1_500, 500]);
+});
+
 test('the leader compacts the history every ten seconds to the configured length, and followers never do', () => {
   for (const leads of [true, false]) {
     const proposed: Operation[] = [];

@@ -81,6 +81,7 @@ export class SnapshotNode {
   /** The free disk space for a snapshot. */
   roomBytes = Number.POSITIVE_INFINITY;
   isShort = false;
+  isShortOfMemory = false;
   isInDoubt = false;
   agreedIndex = Number.POSITIVE_INFINITY;
   /** The term of the node. `durableTerm` is the one on its disk. */
@@ -135,6 +136,7 @@ export class SnapshotNode {
           installer,
           roomFor: () => this.roomBytes,
           isShort: () => this.isShort,
+          isShortOfMemory: () => this.isShortOfMemory,
           durableTerm: () => this.durableTerm,
           isInDoubt: () => this.isInDoubt,
           agreedIndex: () => this.agreedIndex,
