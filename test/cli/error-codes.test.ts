@@ -47,7 +47,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   NOT_FOUND: 'test/cli/keys.test.ts',
   LOCK_LOST: 'test/cli/lock.test.ts',
   DRILL_REFUSED: 'test/cli/drill.test.ts',
-  INIT_REFUSED: 'test/cli/init.test.ts',
+  INIT_REFUSED: 'test/process/second-cluster.test.ts',
   NOT_FOUNDED: 'test/cli/init.test.ts',
   TRANSFER_REFUSED: 'test/cli/transfer.test.ts',
   NO_QUORUM: 'test/faults/minority.test.ts',
