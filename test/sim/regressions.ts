@@ -199,4 +199,19 @@ export const REGRESSIONS: readonly Regression[] = [
     load: 'heavy',
     found: 'the checker applied a write that was refused because its session had no room for the reply',
   },
+  {
+    seed: 8_003,
+    minutes: 0.5,
+    load: 'heavy',
+    kinds: [
+      'older-copies',
+      'restored-backup',
+      'growth',
+      'short-disk',
+      'other-version',
+      'flood',
+      'emptied-directories',
+    ],
+    found: 'the simulator expected an answer from a cluster whose only directory it had emptied',
+  },
 ];

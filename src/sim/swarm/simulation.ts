@@ -6,7 +6,7 @@
  * possible; from then on checks/fork-audit.ts takes its place.
  */
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 import { Kernel } from '../kernel/kernel.ts';
 import { RandomSource } from '../kernel/random.ts';
 import { TraceHash } from '../kernel/trace-hash.ts';
@@ -21,7 +21,7 @@ import { Network } from '../network/network.ts';
 import { Weather } from '../network/weather.ts';
 import { SimulatedNode } from '../node/simulated-node.ts';
 import { openIn, type AllClients } from '../workload/all-clients.ts';
-import { RESOLVE_MS } from '../workload/recording/recorded-caller.ts';
+import { BY_DEADLINE, RESOLVE_MS } from '../workload/recording/recorded-caller.ts';
 import type { Recording } from '../workload/recording/recorded-caller.ts';
 import { AllHistories } from './checks/all-histories.ts';
 import { ForkAudit } from './checks/fork-audit.ts';
@@ -61,7 +61,6 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
 /** The delay after which the simulator, like a supervisor, restarts a process that has exited. */
 const RESTART_MS = 500;
 const CHECK_EVERY_MS = 250;
-const BY_DEADLINE = 'every call ends by its deadline';
 
 class Simulation {
   readonly kernel = new Kernel();
@@ -98,7 +97,7 @@ class Simulation {
       this.#refused += 1;
     },
     broken: (error) => {
-      if (this.#one.standing !== 'over' || !assumesOneHistory(error)) this.kernel.fail(error);
+      if (!this.#one.excuses(error)) this.kernel.fail(error);
     },
   };
   #refused = 0;
@@ -437,10 +436,4 @@ class Simulation {
       situations: this.#situations,
     };
   }
-}
-
-/** Whether a client's complaint is expected once there are two histories, as a lost update or lease is. */
-function assumesOneHistory(error: unknown): boolean {
-  if (error instanceof LawBroken) return error.law !== BY_DEADLINE;
-  return QuorateError.is(error) && (error.code === 'WRONG_CLUSTER' || error.code === 'HISTORY_FORKED');
 }

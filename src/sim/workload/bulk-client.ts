@@ -28,6 +28,8 @@ const NO_LEASE = 0n;
 /** The deadline of the final read. It allows for the 5 s that the SDK may need to notice a dead connection. */
 const SERVED_WITHIN_MS = 8_000;
 
+export const SERVED = 'every client is served after healing';
+
 export interface HaulerWorld {
   readonly driver: Driver;
   readonly levels: readonly WantedLevel[];
@@ -88,7 +90,7 @@ export class BulkClient {
     const asked = { type: 'read', query: get('b'), level: 'linearizable', minRevision: 0 } as const;
     if ((await caller.ask(asked, SERVED_WITHIN_MS)) !== null) return;
     const sentence = `${this.#name} received no answer for ${SERVED_WITHIN_MS} ms`;
-    throw new LawBroken('every client is served after healing', null, this.#program.now(), sentence);
+    throw new LawBroken(SERVED, null, this.#program.now(), sentence);
   }
 
   async #next(): Promise<Asked> {

@@ -5,13 +5,16 @@
  *   intact majority ──► no majority: safety holds, but the cluster need not serve
  *          └────────────────┴──► over: a second history is possible, and the answers so far are judged
  */
-import { Laws } from '../../laws/all-laws.ts';
 import type { MemberId } from '../../../raft/index.ts';
-import type { Observation } from '../../laws/model/law.ts';
+import { QuorateError } from '../../../wire/errors.ts';
+import { Laws } from '../../laws/all-laws.ts';
+import { LawBroken, type Observation } from '../../laws/model/law.ts';
 import { BoundedAge } from '../../laws/service/bounded-age.ts';
 import type { LeaseTimes } from '../../laws/service/lease-times.ts';
 import { Liveness, livenessOptions } from '../../laws/service/liveness.ts';
 import type { ClientOperation, History } from '../../linearizability/index.ts';
+import { SERVED } from '../../workload/bulk-client.ts';
+import { BY_DEADLINE } from '../../workload/recording/recorded-caller.ts';
 import { behindMs } from '../plan/clock-grace.ts';
 import type { Plan } from '../plan/plan.ts';
 import { Archive } from './archive.ts';
@@ -62,6 +65,14 @@ export class OneHistory {
   record(operation: ClientOperation): void {
     this.#open.delete(operation.callId);
     this.#history.push(operation);
+  }
+
+  /** Whether a client's complaint is expected by now: no answer without a majority, a lost update with two histories. */
+  excuses(error: unknown): boolean {
+    const law = error instanceof LawBroken ? error.law : null;
+    if (this.standing !== 'over') return this.standing === 'no majority' && law === SERVED;
+    if (law !== null) return law !== BY_DEADLINE;
+    return QuorateError.is(error) && (error.code === 'WRONG_CLUSTER' || error.code === 'HISTORY_FORKED');
   }
 
   /** Reports that no fault has an effect from `fromMs` on. */

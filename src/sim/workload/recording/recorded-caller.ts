@@ -100,7 +100,7 @@ export class RecordedCaller {
     const lateMs = nowMs - callMs - timeoutMs;
     if (lateMs <= TIMER_MS) return;
     const sentence = `${client} received the result of ${callId} ${lateMs} ms after its deadline`;
-    throw new LawBroken('every call ends by its deadline', null, nowMs, sentence);
+    throw new LawBroken(BY_DEADLINE, null, nowMs, sentence);
   }
 
   #answered(asked: Asked, call: Call, answer: Answer): Answer | null {
@@ -211,6 +211,7 @@ function recorded(asked: Asked): Recorded {
   return asked.type === 'read' ? { ...asked, level: levelOf(asked.level) } : asked;
 }
 
+export const BY_DEADLINE = 'every call ends by its deadline';
 export const RESOLVE_MS = 4_000;
 /** How late a call may complete after its deadline. Timers round to whole milliseconds, but virtual time does not. */
 const TIMER_MS = 2;
