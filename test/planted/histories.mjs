@@ -49,8 +49,8 @@ export const HISTORIES = [
     name: 'history-lone-copy-goes-on',
     harm: 'An old copy of the first node, from when it was alone, leads beside the others under the same cluster id.',
     file: 'src/server/cluster/peers.ts',
-    find: 'if (aboutHistory !== null) return aboutHistory;',
-    replace: '',
+    find: 'const answer = isOwnCluster ? this.forks.answer(question, ordinary) : ordinary();',
+    replace: 'const answer = ordinary();',
     finder: simulated(['growth', 'older-copies'], 1),
   },
   {
