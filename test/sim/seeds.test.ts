@@ -17,9 +17,15 @@ const LIGHT = jobs(1_001, 24, { minutes: MINUTES, load: 'light' });
 const EVERY_LEVEL = jobs(2_001, 8, { minutes: MINUTES, load: 'light', reads: 'every' });
 /** A load with requests of about 100 keys, clients that do not read, and full disks. */
 const HEAVY = jobs(3_005, 2, { minutes: MINUTES, load: 'heavy' });
+/** Forks, restores and lost majorities, which only some ordinary seeds reach. */
+const EDGES = [
+  ...jobs(4_001, 4, { minutes: 0.5, load: 'light', size: 1, kinds: ['growth', 'older-copies'] }),
+  ...jobs(4_005, 2, { minutes: 0.5, load: 'light', kinds: ['rolling-replacement', 'restored-backup'] }),
+  ...jobs(4_007, 2, { minutes: 0.5, load: 'light', kinds: ['second-init', 'emptied-directories'] }),
+];
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 /** The seeds of `npm test`. */
-const SHORT = [...FULL.slice(0, 1), ...LIGHT.slice(0, 6), ...EVERY_LEVEL.slice(0, 2)];
+const SHORT = [...FULL.slice(0, 1), ...LIGHT.slice(0, 6), ...EVERY_LEVEL.slice(0, 2), ...EDGES.slice(3, 5)];
 const FRESH =
   FRESH_SEED === null
     ? []
@@ -36,7 +42,7 @@ function jobs(firstSeed: number, count: number, options: Options): readonly Job[
 
 /** The processes that run no seed at the moment. Vitest runs two tests at a time. */
 const idle = [new SeedProcess(inject('soundEntry')), new SeedProcess(inject('soundEntry'))];
-/** The outcomes of `HEAVY`, `FULL`, `LIGHT` and `EVERY_LEVEL`. */
+/** The outcomes of `HEAVY`, `FULL`, `LIGHT`, `EVERY_LEVEL` and `EDGES`. */
 const passed: Held[] = [];
 
 afterAll(async () => {
@@ -66,7 +72,7 @@ function commandOf({ size, kinds, ...options }: Job): string {
   return `quorate sim${flags.map(([name, value]) => (value === undefined ? '' : ` --${name} ${value}`)).join('')}`;
 }
 
-for (const job of [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL]) {
+for (const job of [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL, ...EDGES]) {
   test.concurrent(`${commandOf(job)} passes`, SHORT.includes(job) ? {} : LONG, async () => {
     passed.push(...(await pass(job)));
   });
