@@ -48,7 +48,10 @@ const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) =>
     generateMask: (mask) => mask.fill(0),
   });
   const end = new End();
-  socket.on('upgrade', ({ socket: tcp }) => void tcp.on('data', () => events.stirred()));
+  // Listen only once `ws` does. An earlier listener would swallow a refusal that arrives together with the upgrade.
+  socket.on('upgrade', ({ socket: tcp }) =>
+    socket.once('open', () => tcp.on('data', () => events.stirred())),
+  );
   socket.on('unexpected-response', (_request, { statusCode = 0, statusMessage = '' }) => {
     const refusal = REFUSALS[statusCode];
     end.because(

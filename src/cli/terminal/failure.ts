@@ -64,8 +64,13 @@ const HINTS: Partial<Record<QuorateError['code'], string>> = {
 
 /** Replaces the SDK's hint for UNAVAILABLE with one that names the flags of the command line. */
 export function advisedHere(thrown: unknown): unknown {
-  const isUnreachable = QuorateError.is(thrown) && thrown.code === 'UNAVAILABLE';
-  return isUnreachable ? withHint(thrown, IS_IT_RUNNING) : thrown;
+  if (!QuorateError.is(thrown) || thrown.code !== 'UNAVAILABLE') return thrown;
+  const { cause } = thrown;
+  const runs = QuorateError.is(cause) && (cause.code === 'NO_QUORUM' || cause.code === 'RECOVERING');
+  return withHint(
+    thrown,
+    runs ? 'the node runs, but does not serve; quorate doctor says what to do' : IS_IT_RUNNING,
+  );
 }
 
 /** Returns the same error with another hint. */
