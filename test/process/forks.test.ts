@@ -40,12 +40,15 @@ test('a node that has stopped because of a fork has kept its data, and rejoins w
   if (node === undefined) expect.unreachable('a node has the lost keys');
   await expectStopped(cluster, ahead, behind);
 
+  const index = await stopped(node);
   const { code, out } = await quorate(['doctor', '--endpoints', cluster.endpoints]);
   expect(out).toContain('history-forked');
   expect(out).toContain(`quorate snapshot save ${node.id}.snapshot --data DIR`);
   expect(code).not.toBe(0);
 
   await node.stop();
+  const listed = await quorate(['inspect', 'log', node.dataDir, '--from', String(index), '--keys']);
+  expect(listed.out.match(/"\w+\/\d+"/gu)).toEqual(Array.from({ length: 50 }, (_, key) => `"lost/${key}"`));
   const file = `${node.dataDir}.snapshot`;
   const saved = await quorate(['snapshot', 'save', file, '--data', node.dataDir]);
   expect(saved.code, saved.err).toBe(0);

@@ -74,8 +74,9 @@ function reasonOf({ status, error }: NodeReport): string | null {
 
 function nodeForms({ id, client, status, error }: NodeReport, state: string, color: boolean): Shown {
   const painted = paintedState(state, color);
+  // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
   const cells =
-    status === null
+    status === null || status.phase === 'forked'
       ? [id, painted, '-', '-', '-', '-', '-', '-', '-', client === '' ? '-' : client]
       : [
           id,

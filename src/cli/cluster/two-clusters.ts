@@ -12,7 +12,7 @@ interface Answering {
 
 export const ONE_CLUSTER =
   'stop the nodes of the cluster that is not wanted, or leave them out of --endpoints. ' +
-  'After a restore, the restored cluster has the higher revision';
+  'After a restore, the restored cluster has the higher revision: start the others on their restored directories';
 
 /** Returns a sentence that names each cluster with its nodes; null if the nodes belong to at most one cluster. */
 export function twoClusters(nodes: readonly Answering[]): string | null {

@@ -52,6 +52,7 @@ export type Facts = Pick<
   | 'phase'
   | 'waitingFor'
   | 'cluster'
+  | 'clusterId'
   | 'role'
   | 'term'
   | 'leader'

@@ -16,8 +16,15 @@ export function quorum(patient: ClusterFacts): readonly Finding[] {
   const part = size - lacking.length;
   const shares = `${part} of ${size} nodes are available, and ${needed} are needed`;
   const command = remedyFor(patient, nodes[0]);
-  if (part < needed)
-    return [{ cause: 'no-quorum', nodes, what: `no majority, so there are no writes: ${shares}`, command }];
+  if (part < needed) {
+    const empty = present.filter(({ facts }) => facts.clusterId === null).map(({ id }) => id);
+    const lost =
+      size - empty.length < needed
+        ? `. ${empty.join(', ')} have no data: start them with their former directories, or follow docs/operations.md#lose-a-majority`
+        : '';
+    const what = `no majority, so there are no writes: ${shares}${lost}`;
+    return [{ cause: 'no-quorum', nodes, what, command }];
+  }
   if (leader === null) {
     const what = `there is no leader, although ${part} of ${size} nodes are available: their logs show which nodes are connected`;
     return [{ cause: 'no-leader', nodes: [], what, command: 'quorate status' }];
@@ -39,9 +46,7 @@ export function quorum(patient: ClusterFacts): readonly Finding[] {
 
 /** Returns the command that is recommended to fix node `id`, or `quorate status` if no problem was found with it. */
 function remedyFor(patient: ClusterFacts, id: string | undefined): string {
-  const own = [...forked(patient), ...missing(patient), ...unfit(patient)].find(
-    ({ nodes }) => nodes[0] === id,
-  );
+  const own = [...missing(patient), ...unfit(patient)].find(({ nodes }) => nodes[0] === id);
   return own?.command ?? 'quorate status';
 }
 
@@ -134,7 +139,7 @@ export function forked({ present }: ClusterFacts): readonly Finding[] {
     command:
       stopped === null
         ? 'quorate status'
-        : onMachine(stopped, `quorate snapshot save ${stopped}.snapshot --data ${DATA}`),
+        : `${onMachine(stopped, `quorate snapshot save ${stopped}.snapshot --data ${DATA}`)}, after stopping it`,
   }));
 }
 

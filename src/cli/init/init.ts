@@ -27,7 +27,8 @@ export async function init({ reach, out, io, timeoutMs }: InitParts): Promise<vo
   const notes = statuses.flatMap(({ id, phase, waitingFor }) =>
     phase === 'serving' ? [] : `${id} is ${phase}: ${waitingFor}`,
   );
-  if (!statuses.some(hasLeader)) notes.push('the cluster has no leader now; quorate doctor shows the cause');
+  if (!statuses.some(hasLeader))
+    notes.push('no node of --endpoints has a leader now; quorate doctor shows the cause');
   for (const note of notes) io.stderr.write(`${note}\n`);
 }
 

@@ -20,14 +20,14 @@ export async function inspectLog(
   out: Output,
   stderr: Writable,
   path: string,
-  { from = 1, to = Number.MAX_SAFE_INTEGER }: InspectFlags,
+  { from = 1, to = Number.MAX_SAFE_INTEGER, keys = false }: InspectFlags,
 ): Promise<void> {
   await using place = await enterDirectory(path);
   const damage: string[] = [];
   const lines = async function* (): AsyncGenerator<Shown> {
     for await (const line of readLogLines(place, from, to)) {
       if ('damage' in line) damage.push(placeOf(line));
-      yield formsOf(line);
+      yield formsOf(line, { showsKeys: keys });
     }
   };
   await out.many(['INDEX', 'TERM', 'KIND', 'BYTES', 'OPERATIONS'], lines());
@@ -44,7 +44,7 @@ function placeOf(line: Extract<LogLine, { damage: string }>): string {
     : `index ${line.index}: ${line.damage}`;
 }
 
-function formsOf(line: LogLine): Shown {
+function formsOf(line: LogLine, { showsKeys }: { readonly showsKeys: boolean }): Shown {
   if ('damage' in line) {
     const where = 'file' in line ? `${line.file}:${line.offset}` : String(line.index);
     return {
@@ -53,10 +53,12 @@ function formsOf(line: LogLine): Shown {
       cells: [where, '-', 'DAMAGED', '-', line.damage],
     };
   }
+  const { keys, ...withoutKeys } = line;
   const { index, term, kind, bytes, operations } = line;
+  const named = showsKeys && keys.length > 0 ? `: ${keys.map((key) => JSON.stringify(key)).join(' ')}` : '';
   const told = Object.entries(operations).map(([name, count]) => (count === 1 ? name : `${count} ${name}`));
-  const cells = [String(index), String(term), kind, String(bytes), told.join(', ')];
-  return { json: line, raw: cells.join('\t'), cells };
+  const cells = [String(index), String(term), kind, String(bytes), told.join(', ') + named];
+  return { json: showsKeys ? line : withoutKeys, raw: cells.join('\t'), cells };
 }
 
 function jsonOf(verdict: Verdict): object {
@@ -179,6 +181,7 @@ async function isFile(path: string): Promise<boolean> {
 }
 
 export interface InspectFlags extends ClientFlags {
+  readonly keys?: boolean;
   readonly from?: number;
   readonly to?: number;
   readonly uncommitted?: boolean;

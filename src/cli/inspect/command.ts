@@ -35,7 +35,8 @@ export function addInspect(parent: Command, io: Io): void {
     (actions, out, path, flags) => actions.inspectLog(out, io.stderr, path, flags),
   )
     .addOption(callFlag('--from <INDEX>', 'the first entry', wholeNumber(1)))
-    .addOption(callFlag('--to <INDEX>', 'the last entry', wholeNumber(1)));
+    .addOption(callFlag('--to <INDEX>', 'the last entry', wholeNumber(1)))
+    .addOption(callFlag('--keys', 'also print the keys that each entry writes or deletes'));
 
   add(
     'state',

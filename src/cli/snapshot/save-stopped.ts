@@ -72,13 +72,17 @@ function hintFor(code: ErrorCode, data: string): string | null {
  * Returns a text for the operator about what the snapshot contains and what may be missing. The snapshot file itself
  * does not record this.
  */
-function whatIsInIt({ nodeId, machine, origin, committedIndex, passedOver }: LastCopy): string {
+function whatIsInIt({ nodeId, machine, forkedAt, origin, committedIndex, passedOver }: LastCopy): string {
   const { last, membership } = origin;
   const lines = passedOver.map((damage) => `skipped damaged data: ${damage}`);
   lines.push(
     `saved all data of ${nodeId}: up to revision ${machine.revision}, index ${last.index} of term ${last.term}`,
   );
-  if (membership.voters.length > 1) {
+  if (forkedAt !== null) {
+    lines.push(
+      `from index ${forkedAt} on, this is another history than that of the other nodes: see docs/operations.md#the-history-has-forked`,
+    );
+  } else if (membership.voters.length > 1) {
     if (last.index > committedIndex) {
       lines.push(
         `after index ${committedIndex}, ${nodeId} did not know what was committed: the file may have writes that were never acknowledged`,

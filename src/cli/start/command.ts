@@ -107,7 +107,8 @@ WRONG_CLUSTER, …), 2 invalid settings, 4 another process runs as this node (IN
 damaged data (IO_FAILED, CORRUPT).
 
 A node with an empty data directory waits. For a new cluster, start all its nodes and run quorate init once.
-A node whose data is lost, damaged or an older copy rejoins its cluster by itself: start it as usual, without init.
+A node whose data is lost or damaged rejoins by itself while the others are a majority: start it as usual, without init.
+Never start a node on an older copy of its data; use an empty directory.
 
 Examples:
   quorate start --id n1 --data /var/lib/quorate --cluster prod --tls /etc/quorate \\

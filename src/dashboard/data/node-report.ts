@@ -8,6 +8,8 @@ export interface NodeReport {
   readonly clusterId: string;
   readonly phase: string;
   readonly waitingFor: string;
+  /** True while the node is empty and has heard of no cluster. */
+  readonly awaitsInit: boolean;
   readonly role: string;
   readonly term: number;
   readonly leader: string | null;
@@ -63,6 +65,7 @@ export function readReport(json: unknown): NodeReport | null {
     clusterId: textOf(said['clusterId']),
     phase: textOf(said['phase']),
     waitingFor: textOf(said['waitingFor']),
+    awaitsInit: said['awaitsInit'] === true,
     role: textOf(said['role']),
     term: number('term'),
     leader: typeof said['leader'] === 'string' ? said['leader'] : null,

@@ -51,6 +51,15 @@ export function judge(members: readonly Member[], silence: Silence | null = null
       spare: null,
       headline: BEGINNINGS[silence ?? 'asking'],
     };
+  const reports = members.flatMap(({ condition, report }) => (condition === 'answers' ? (report ?? []) : []));
+  if (reports.length > 0 && reports.every(({ awaitsInit }) => awaitsInit)) {
+    const headline = `No cluster yet: ${alive} of ${voters.length} nodes run, and wait for quorate init`;
+    return { ...facts, tone: 'warn', spare: null, headline };
+  }
+  if (reports.some(({ forks }) => forks.length > 0)) {
+    const headline = 'The history has forked: run quorate doctor';
+    return { ...facts, tone: 'bad', spare: null, headline };
+  }
   if (alive < majority)
     return { ...facts, tone: 'bad', spare: null, headline: lackOfNodes(alive, majority, voters.length) };
   if (leader === null)
@@ -131,6 +140,7 @@ function troublesOf(member: Member, members: readonly Member[], leader: string |
       say('bad', `at ${address} belongs to another cluster, ${member.otherClusterId}. Run quorate doctor.`),
     ];
   if (condition === 'down') {
+    if (members.some(({ report: other }) => other?.forks.some(({ peer }) => peer === id) === true)) return [];
     const where = address === '' ? '' : ` at ${address}`;
     const text = `is down: neither this page nor another node can connect to it${where}. Start it again; it catches up by itself.`;
     return [say('bad', text)];

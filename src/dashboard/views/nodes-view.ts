@@ -25,7 +25,8 @@ export function nodesView(members: readonly Member[], leader: string | null, now
 
 function nodeRow(member: Member, leader: string | null, now: number): TreeElement {
   const { id, report, address, condition, behind } = member;
-  const current = condition === 'answers' ? report : null;
+  // A forked node keeps its data, but has not loaded it. Its zeros would make it look empty.
+  const current = condition === 'answers' && report?.phase !== 'forked' ? report : null;
   const cells = [
     current === null ? '–' : count(current.term),
     current === null ? '–' : count(current.commitIndex),
@@ -61,6 +62,7 @@ function stateOf(
 ): { readonly kind: string; readonly name: string } {
   if (role !== 'voter' && id !== leader) return { kind: 'plain', name: capitalised(role) };
   if (condition === 'down') return { kind: 'bad', name: 'Down' };
+  if (condition === 'answers' && report?.phase === 'forked') return { kind: 'bad', name: 'Forked' };
   if (id === leader) return { kind: 'leader', name: 'Leader' };
   if (condition === 'hidden') return { kind: 'plain', name: 'Running' };
   if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Asking' };

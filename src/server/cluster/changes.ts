@@ -99,7 +99,7 @@ function withoutInvitation({ invited: names = [] }: Membership, name: string): P
 }
 
 export function notLetIn(name: string): string {
-  return `${name} is not a member yet; to add it, run quorate member add ${name}`;
+  return `${name} is not a member; to add it, run quorate member add ${name}`;
 }
 
 /**

@@ -213,14 +213,14 @@ function isReport(message: PeerMessage): message is HistoryReport {
 
 function forkOf(self: string, facts: Omit<Fork, 'message'>): Fork {
   const { peer, index, stopped } = facts;
-  const cause = 'an older copy of a data directory was put back';
+  const what = `the history has forked at index ${index}, because some node was started on an older copy of its data`;
   const message =
     stopped === null
-      ? `the history has forked at index ${index}: ${self} and ${peer} have different entries from there on, because ${cause}. ` +
-        'They ignore each other. One side stops as soon as the other has a leader, and then says what to do'
-      : `the history has forked at index ${index}: ${stopped} has other entries from there on than the cluster, because ${cause}. ` +
-        `${stopped} has stopped serving and keeps its data. End its process, and save the data: ` +
-        `quorate snapshot save ${stopped}.snapshot --data DIR. To go on without these entries, empty DIR and start ${stopped}. ` +
-        'To go back to them instead, stop all nodes and restore that file (docs/operations.md#the-history-has-forked)';
+      ? `${what}. ${self} and ${peer} have different entries from there on, and ignore each other. ` +
+        'One side stops as soon as the other has a leader, and then says what to do'
+      : `${what}. ${stopped} has stopped serving and keeps its data, which may have acknowledged writes that the others lack. ` +
+        `End its process and save it: quorate snapshot save ${stopped}.snapshot --data DIR. Then either move DIR aside and ` +
+        `start ${stopped}, which gives up those writes; or back up the others and restore that file on all nodes, which ` +
+        'gives up theirs (docs/operations.md#the-history-has-forked)';
   return { ...facts, message };
 }

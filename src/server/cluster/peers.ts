@@ -160,6 +160,11 @@ export class Peers {
     );
   }
 
+  /** Returns the client address of the connected node `name`, even if it is empty or has another history. */
+  clientOf(name: string): string | null {
+    return this.#connected.get(name)?.client ?? null;
+  }
+
   /** One sentence for each setting that differs between this node and a connected peer. */
   get settingsDiffer(): readonly string[] {
     return this.#links.settingsDiffer;

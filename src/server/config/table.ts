@@ -55,7 +55,7 @@ export const PEERS: Setting<readonly PeerAddress[]> = {
   kind: kinds.peers,
   group: 'node',
   about:
-    'All members with their peer addresses, including this node. A new cluster starts once all of them are connected.',
+    'All members with their peer addresses, including this node. For a new cluster, start them all and run quorate init.',
   fallback: { type: 'required' },
 };
 

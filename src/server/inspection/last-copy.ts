@@ -28,6 +28,8 @@ import type { StateOptions } from '../snapshots/chunks.ts';
 export interface LastCopy {
   readonly nodeId: string;
   readonly machine: StateMachine;
+  /** The index from which the node's history differs from its cluster's; null unless it has stopped for that reason. */
+  readonly forkedAt: LogIndex | null;
   readonly origin: Pick<SnapshotFacts, 'clusterId' | 'last' | 'term' | 'membership'>;
   /**
    * The commit index that the node last stored on disk; the true one may be higher. The leader may have committed later
@@ -103,7 +105,14 @@ async function readCopy(
   if (broken !== null) throw new QuorateError('CORRUPT', broken);
   const membership = memberships.at(-1)?.membership ?? founders;
   const origin = { clusterId, last, term: hardState.term, membership };
-  return { nodeId, machine, origin, committedIndex: commitHint, passedOver };
+  return {
+    nodeId,
+    machine,
+    forkedAt: identity.forked?.index ?? null,
+    origin,
+    committedIndex: commitHint,
+    passedOver,
+  };
 }
 
 /**

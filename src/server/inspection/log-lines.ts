@@ -1,4 +1,5 @@
 /** Lists the content of a log, one line for each entry and each damaged part. */
+import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import { walkLog } from '../../storage/at-rest/log-walk.ts';
 import type { PlaceAtRest } from '../../storage/at-rest/place-at-rest.ts';
@@ -11,6 +12,8 @@ export interface EntryLine {
   readonly kind: Entry['kind'];
   /** The number of operations of each kind. */
   readonly operations: Readonly<Record<string, number>>;
+  /** The keys that the operations write or delete, as text; for a range, its first key. */
+  readonly keys: readonly string[];
   /** The size of the encoded entry. */
   readonly bytes: number;
 }
@@ -33,17 +36,25 @@ export async function* readLogLines(place: PlaceAtRest, from: number, to: number
 
 function lineOf(entry: Entry): EntryLine {
   const { index, term, kind } = entry;
+  const found = operationsOf(entry);
   const operations: Record<string, number> = {};
-  for (const type of operationsOf(entry)) operations[type] = (operations[type] ?? 0) + 1;
-  return { index, term, kind, operations, bytes: encodedEntryBytes(entry) };
+  for (const { type } of found ?? [{ type: 'unknown' }]) operations[type] = (operations[type] ?? 0) + 1;
+  const keys = (found ?? []).flatMap(keysOf).map((key) => Buffer.from(key).toString());
+  return { index, term, kind, operations, keys, bytes: encodedEntryBytes(entry) };
 }
 
-function operationsOf(entry: Entry): readonly string[] {
+function operationsOf(entry: Entry): readonly Operation[] | null {
   if (entry.kind !== 'command') return [];
   try {
-    return decodeEnvelope(entry.data).requests.map(({ operation }) => operation.type);
+    return decodeEnvelope(entry.data).requests.map(({ operation }) => operation);
   } catch {
     // The entry passed its checksum but cannot be decoded, so another version of Quorate must have written it.
-    return ['unknown'];
+    return null;
   }
+}
+
+function keysOf(operation: Operation | TxnStep): readonly Uint8Array[] {
+  if (operation.type === 'txn') return [...operation.do, ...operation.otherwise].flatMap(keysOf);
+  if (operation.type === 'delete') return [operation.target.start];
+  return operation.type === 'put' || operation.type === 'increment' ? [operation.key] : [];
 }

@@ -33,7 +33,10 @@ export interface StatusSources {
   readonly identity: Identity | null;
   readonly life: Pick<CoreLifecycle, 'core' | 'comparison'> | null;
   /** null until the data directory is open. */
-  readonly peers: Pick<Peers, 'linked' | 'forks' | 'members' | 'founding' | 'settingsDiffer'> | null;
+  readonly peers: Pick<
+    Peers,
+    'linked' | 'clientOf' | 'forks' | 'members' | 'founding' | 'settingsDiffer'
+  > | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
   readonly freeBytes: number | null;
@@ -212,13 +215,13 @@ function memberStatus(
   { settings, peers }: StatusSources,
 ): MemberStatus {
   const self = id === settings.id;
-  const client = member === null ? undefined : peers?.linked.get(member);
+  const client = peers?.clientOf(id) ?? null;
   return {
     id,
     role,
     peer,
     client: self ? formatEndpoint(settings.clientAdvertise) : (client ?? ''),
-    linked: self || client !== undefined,
+    linked: self || (member === null ? client !== null : peers?.linked.has(member) === true),
   };
 }
 

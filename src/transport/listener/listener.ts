@@ -269,7 +269,7 @@ export class Listener {
 
   #notHere(): HttpRefusal | null {
     if (this.#options.onRequest !== undefined) return null;
-    const message = `this port speaks ${this.#options.subprotocol} over WebSocket only`;
+    const message = `this port speaks ${this.#options.subprotocol} over WebSocket only; clients and commands use the client port`;
     return { status: 426, code: 'PROTOCOL_MISMATCH', message };
   }
 
