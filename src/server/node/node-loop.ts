@@ -245,7 +245,7 @@ export class NodeLoop {
     this.#lostTime.called(now);
     this.#raft.step({ type: 'wake' }, now);
     this.#lostTime.turn(now);
-    if (this.#applier.isBehind) this.#apply([], now);
+    if (this.#applier.isBehind) this.#apply([], now, () => this.#betweenEntries(now));
     this.#reads.turn(now);
     this.#clients.expire(now);
     if (!this.#machine.isUnfinished) this.#keeper.turn(now, this.#clients.watches.told, this.#applier.bytes);
@@ -349,10 +349,19 @@ export class NodeLoop {
     }
   }
 
-  #apply(entries: readonly Entry[], now: Millis): void {
+  /**
+   * Does the work that needs a whole state. With a backlog of transactions every turn ends in the middle of an entry,
+   * and compacted history would otherwise stay in memory until the backlog is gone.
+   */
+  #betweenEntries(now: Millis): void {
+    this.#clients.watches.turn(now);
+    this.#keeper.turn(now, this.#clients.watches.told, this.#applier.bytes);
+  }
+
+  #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {
     const before = this.#meters.stages.enter('apply');
     if (this.#reads.holdsState) this.#applier.wait(entries);
-    else this.#applier.apply(entries);
+    else this.#applier.apply(entries, resumed);
     this.#meters.stages.enter(before);
     this.#clock.applied(this.#machine.appliedIndex, this.#machine.clusterTimeMs);
     this.#raft.step({ type: 'applied', through: this.#machine.appliedIndex }, now);

@@ -125,8 +125,12 @@ export class Applier {
     if (entries.length > 0) this.#waiting = [...this.#waiting, ...entries];
   }
 
-  /** Applies committed entries within the work budget, beginning with those left over from earlier calls. */
-  apply(entries: readonly Entry[]): void {
+  /**
+   * Applies committed entries within the work budget, beginning with those left over from earlier calls. Calls
+   * `resumed` when it has completed an entry that an earlier call began, before it begins the next one.
+   */
+  apply(entries: readonly Entry[], resumed?: () => void): void {
+    const wasUnfinished = this.#machine.isUnfinished;
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
     let digest: { readonly at: Position; readonly digest: string } | null = null;
     let stepsLeft = this.#options.stepsPerTurn;
@@ -136,6 +140,7 @@ export class Applier {
       this.#answer();
       if (this.#machine.isUnfinished) break;
       if (this.#isFresh && this.#isWhole()) digest = { at: this.#applied, digest: this.#machine.digest() };
+      if (taken === 0 && wasUnfinished) resumed?.();
       const entry = waiting[taken];
       if (entry === undefined || (stepsLeft <= 0 && taken >= waiting.length * SHARE_MIN)) break;
       stepsLeft -= this.#take(entry);

@@ -4,6 +4,8 @@ import type { Operation } from '../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { EVENTS_PER_TURN, HistoryKeeper } from '../../../src/server/leader/history-keeper.ts';
 import { LeaderView } from '../../../src/server/contract/leader-view.ts';
+import { ownRequest } from '../../../src/server/writes/write-batches.ts';
+import { encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { Bench, increment, N1, N2 } from './loop-bench.ts';
 
@@ -72,6 +74,44 @@ test('a node that applies much log in a turn frees as much more of the expired h
   });
   expect(left).toEqual([1_500, 500]);
 });
+
+test.each([40, 2])(
+  'a follower frees compacted history while it works through a backlog of transactions, committed %i at a time',
+  (atOnce) => {
+    const bench = new Bench(['n1', 'n2', 'n3']);
+    bench.follow(10);
+    const put = { type: 'put', value: KEY, conditions: [], returnPrevious: false } as const;
+    const puts = Array.from({ length: 100 }, (_, at) => ({
+      ...put,
+      key: Buffer.from(`${at}`.padEnd(200, 'x')),
+    }));
+    const txn: Operation = { type: 'txn', when: [], do: puts, otherwise: [] };
+    // Each transaction makes a revision, and the one before is compacted.
+    const operations = Array.from({ length: 20 }, (_, at): Operation[] => [
+      txn,
+      { type: 'compact', revision: at + 2 },
+    ]);
+    const entries = operations.flat().map((operation, at) => {
+      const data = encodeEnvelope(0, [ownRequest(operation)]);
+      return { kind: 'command', index: at + 1, term: 1, data } as const;
+    });
+    const message = {
+      type: 'append',
+      from: N2,
+      to: N1,
+      term: 1,
+      prev: { index: 0, term: 0 },
+      entries,
+    } as const;
+    while (bench.machine.appliedIndex < entries.length - 4) {
+      const commit = Math.min(entries.length, bench.raft.status().committed + atOnce);
+      bench.hear({ type: 'raft', message: { ...message, commit, readSeq: 0, sentAt: 20 } }, 20);
+      bench.loop.turn(20);
+      for (const { seq } of bench.writes.splice(0)) bench.loop.step({ type: 'persisted', through: seq }, 20);
+    }
+    expect(bench.machine.history.eventCount).toBeLessThanOrEqual(4 * puts.length);
+  },
+);
 
 test('the leader compacts the history every ten seconds to the configured length, and followers never do', () => {
   for (const leads of [true, false]) {
