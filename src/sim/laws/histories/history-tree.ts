@@ -78,7 +78,7 @@ export class HistoryTree {
 }
 
 /** Whether the history up to `later` includes `earlier`. */
-export function includes(later: Point, earlier: Point): boolean {
+function includes(later: Point, earlier: Point): boolean {
   for (let point: Point | null = later; point !== null; point = point.branch.from)
     if (point.branch === earlier.branch) return earlier.index <= point.index;
   return false;

@@ -10,7 +10,7 @@ import { membersOf, votersOf } from '../../../raft/members/quorum.ts';
 import type { MemberId, RaftStatus } from '../../../raft/index.ts';
 import { nameOf } from '../../../wire/names/member-id.ts';
 import type { Kernel } from '../../kernel/kernel.ts';
-import { areForked, includes, type Point } from '../../laws/histories/history-tree.ts';
+import { areForked, type Point } from '../../laws/histories/history-tree.ts';
 import { LawBroken } from '../../laws/model/law.ts';
 import type { SimulatedNode } from '../../node/simulated-node.ts';
 
@@ -58,7 +58,7 @@ export class ForkAudit {
    * node, and waits until the cluster has recovered as far as it can. `check` must keep being called meanwhile.
    */
   async repair(kernel: Kernel, empty: (node: SimulatedNode) => void): Promise<void> {
-    for (;;) {
+    for (let emptied = 0; ; ) {
       await kernel.run(kernel.now() + LOOK_MS);
       const isSettled = this.#sinceMs.size === 0;
       const stopped = this.#nodes.filter(({ isForked }) => isForked);
@@ -66,6 +66,14 @@ export class ForkAudit {
         this.#isRepairing = true;
         this.disturbed();
         for (const node of stopped) empty(node);
+        emptied += stopped.length;
+        if (emptied > 2 * this.#nodes.length)
+          throw new LawBroken(
+            CONVERGES,
+            null,
+            kernel.now(),
+            'nodes stop again each time that they are emptied',
+          );
       } else if (isSettled) return;
     }
   }
@@ -110,9 +118,9 @@ export class ForkAudit {
   #missingFrom(leader: Serving): readonly Flaw[] {
     const due = this.#due.get(leader.node) ?? leader.past;
     return this.#namedBy(leader).flatMap((node): Flaw[] => {
-      const past = this.#pastOf(node.id);
+      const applied = node.running?.core?.raft.status().applied ?? 0;
       const isVoter = leader.status.membership.voters.includes(node.member);
-      if (!isWith(node, leader) || (isVoter && past !== null && includes(past, due))) return [];
+      if (!isWith(node, leader) || (isVoter && applied >= due.index)) return [];
       const { phase = 'down', waitingFor = '' } = node.running?.status() ?? {};
       const sentence = `it does not follow ${leader.node.id} as a voter: it is ${phase} ${waitingFor}`;
       return [{ law: CONVERGES, node, sentence }];
@@ -127,7 +135,8 @@ export class ForkAudit {
 
 /** Whether the node belongs to the leader's cluster, or to none. */
 function isWith(node: SimulatedNode, { past }: Serving): boolean {
-  return (node.running?.status().clusterId ?? past.cluster) === past.cluster;
+  const { genesis, replaces } = node.disk.identity ?? {};
+  return (genesis?.clusterId ?? replaces?.clusterId ?? past.cluster) === past.cluster;
 }
 
 function rivalsOf(leader: Serving, serving: readonly Serving[]): readonly Flaw[] {
@@ -148,6 +157,9 @@ function leaderless({ node, past }: Serving, serving: readonly Serving[]): reado
     side.some((one) => one.status.role === 'leader' || side.some((other) => areForked(one.past, other.past)))
   )
     return [];
+  // Logs that have forked in their uncommitted entries are two histories as well.
+  const alarms = side.flatMap((each) => each.node.running?.status().forks ?? []);
+  if (alarms.some(({ peer }) => side.some((each) => each.node.id === peer))) return [];
   const ids = side.map(({ status }) => status.id);
   const isMajority = (voters: readonly MemberId[]): boolean =>
     voters.length === 0 || 2 * voters.filter((id) => ids.includes(id)).length > voters.length;
