@@ -130,7 +130,8 @@ export class Applier {
    * `resumed` when it has completed an entry that an earlier call began, before it begins the next one.
    */
   apply(entries: readonly Entry[], resumed?: () => void): void {
-    const wasUnfinished = this.#machine.isUnfinished;
+    // Not `machine.isUnfinished`: a snapshot in progress may have done the rest of the entry between two turns.
+    const isResuming = this.#isFresh;
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
     let digest: { readonly at: Position; readonly digest: string } | null = null;
     let stepsLeft = this.#options.stepsPerTurn;
@@ -140,7 +141,7 @@ export class Applier {
       this.#answer();
       if (this.#machine.isUnfinished) break;
       if (this.#isFresh && this.#isWhole()) digest = { at: this.#applied, digest: this.#machine.digest() };
-      if (taken === 0 && wasUnfinished) resumed?.();
+      if (taken === 0 && isResuming) resumed?.();
       const entry = waiting[taken];
       if (entry === undefined || (stepsLeft <= 0 && taken >= waiting.length * SHARE_MIN)) break;
       stepsLeft -= this.#take(entry);
