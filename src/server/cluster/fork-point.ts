@@ -12,7 +12,7 @@
  *
  * Each proof holds whenever the two outlines were made, so an outdated outline never causes a false alarm.
  */
-import type { LogIndex, LogOutline, TermRun } from '../../raft/contract/types.ts';
+import type { LogIndex, LogOutline, MemberId, TermRun } from '../../raft/contract/types.ts';
 
 /**
  * Returns the first index at which the two logs differ, if that is proof of a fork. Otherwise returns null, also if the
@@ -68,7 +68,8 @@ export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
  * for both nodes. The first row that tells the sides apart decides:
  *
  *   the side stops that                                  because
- *   still has the voters of the fork, unlike the other   it is an old copy, and counts the votes of former members
+ *   still has the voters of the fork, while the other    it is an old copy, and counts the votes of former members
+ *   has new ones that can form a majority without it
  *   has no leader                                        the other side has a majority
  *   has fewer voters, if both have a leader              a lone old copy may have been given members of its own
  *   has the lower term id, if both keep their leader     a node runs twice, and one of the two sides has to stop
@@ -77,10 +78,16 @@ export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
  */
 export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex, isLasting: boolean): boolean {
   const hasChanged = ({ votersIndex }: LogOutline): boolean => votersIndex >= index;
-  const votersDiffer = own.voters.join() !== other.voters.join();
-  if (votersDiffer && hasChanged(own) !== hasChanged(other)) return hasChanged(other);
+  if (hasChanged(own) !== hasChanged(other) && canBothLead(own.voters, other.voters))
+    return hasChanged(other);
   if (!own.hasLeader || !other.hasLeader) return other.hasLeader;
   if (own.voters.length !== other.voters.length) return own.voters.length < other.voters.length;
   const idOf = ({ terms }: LogOutline): number => terms.findLast(({ from }) => from <= index)?.id ?? 0;
   return isLasting && idOf(own) < idOf(other);
+}
+
+/** Whether a majority of one list of voters can have no node in common with a majority of the other. */
+function canBothLead(one: readonly MemberId[], other: readonly MemberId[]): boolean {
+  const majorityOf = ({ length }: readonly MemberId[]): number => (length >> 1) + 1;
+  return majorityOf(one) + majorityOf(other) <= new Set([...one, ...other]).size;
 }

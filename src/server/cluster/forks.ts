@@ -142,6 +142,8 @@ export class Forks {
    */
   answer({ nodeId, memberSince, outline }: PlaceWanted, ordinary: () => PeerMessage): PeerMessage {
     const report = this.#report;
+    // An empty node no longer has the other history.
+    if (memberSince === null) this.#alarms.delete(nodeId);
     if (memberSince === null) return report?.type === 'forked' ? UNDECIDED : ordinary();
     if (report === null || outline === null) return UNDECIDED;
     if (this.#judge(nodeId, { type: 'outline', outline }, true) || report.type === 'forked') return report;
@@ -220,7 +222,7 @@ function forkOf(self: string, facts: Omit<Fork, 'message'>): Fork {
         'One side stops as soon as the other has a leader, and then says what to do'
       : `${what}. ${stopped} has stopped serving and keeps its data, which may have acknowledged writes that the others lack. ` +
         `End its process and save it: quorate snapshot save ${stopped}.snapshot --data DIR. Then either move DIR aside and ` +
-        `start ${stopped}, which gives up those writes; or back up the others and restore that file on all nodes, which ` +
+        `start ${stopped}, which gives up those writes and needs the others to be a majority; or back up the others and restore that file on all nodes, which ` +
         'gives up theirs (docs/operations.md#the-history-has-forked)';
   return { ...facts, message };
 }

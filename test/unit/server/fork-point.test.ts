@@ -48,6 +48,8 @@ test.each<readonly [string, LogOutline, LogOutline]>([
     side(9, true, 'A'),
     side(7, false, 'ABC', 8),
   ],
+  ['has removed a voter, and has no majority without the other side', side(9, false, 'AB', 8), side(7, true)],
+  ['has added a voter, and has no majority without the other side', side(9, false, 'ABCD', 8), side(7, true)],
   ['leads the voters from before a removal', side(9, true), side(7, true, 'A', 8)],
   ['has changed its voters too, and later, but has fewer', side(9, true, 'AD', 19), side(7, true, 'ABC', 8)],
 ])('the node stops that %s', (_name, loser, winner) => {
