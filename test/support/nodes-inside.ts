@@ -26,7 +26,7 @@ export class Nodes implements AsyncDisposable {
   static async start(): Promise<Nodes> {
     const nodes = new Nodes(await Cluster.plan());
     const [first] = await Promise.all(nodes.plan.nodes.map(({ id }) => nodes.launch(id)));
-    await first?.init();
+    await first?.init({ minUptimeMs: 0 });
     await Promise.all(nodes.all.map(({ ready }) => ready));
     return nodes;
   }

@@ -6,6 +6,7 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Identity } from '../../storage/index.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
+import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { Deferred } from '../contract/deferred.ts';
 import type { Founding, InitObstacle } from './founding.ts';
@@ -18,8 +19,8 @@ export interface InitOptions {
   readonly timeoutMs?: number | undefined;
   /**
    * How long every node must have run. The members of an existing cluster need about a second to reach an empty node
-   * that has just started, and only then can it object. `quorate init` uses 3000.
-   * @default 0
+   * that has just started, and only then can it object. Lower it only for nodes that are certainly new, as in a test.
+   * @default 3_000
    */
   readonly minUptimeMs?: number | undefined;
   /** Ends the request with ABORTED. */
@@ -73,7 +74,11 @@ export class InitRequests {
     this.#owner = owner;
   }
 
-  async init({ timeoutMs = TIMEOUT_MS, minUptimeMs = 0, signal }: InitOptions): Promise<InitResult> {
+  async init({
+    timeoutMs = TIMEOUT_MS,
+    minUptimeMs = INIT_MIN_UPTIME_MS,
+    signal,
+  }: InitOptions): Promise<InitResult> {
     if (![timeoutMs, minUptimeMs].every((ms) => Number.isSafeInteger(ms) && ms >= 0))
       throw new QuorateError(
         'INVALID_ARGUMENT',

@@ -1,6 +1,5 @@
 /** `/v1/init`: founds a cluster. */
 import type { ServerResponse } from 'node:http';
-import { INIT_MIN_UPTIME_MS } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { sendJson } from './answers.ts';
 import type { HttpNode } from './http-node.ts';
@@ -10,7 +9,7 @@ import type { HttpTarget } from './target.ts';
 export async function serveInit(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
   checkNames('init', url);
   const timeoutMs = whole(url, 'timeoutMs', 0) ?? undefined;
-  const minUptimeMs = whole(url, 'minUptimeMs', 0) ?? INIT_MIN_UPTIME_MS;
+  const minUptimeMs = whole(url, 'minUptimeMs', 0) ?? undefined;
   // End the request with its connection. Otherwise a command that was interrupted could found a cluster later.
   const hungUp = new AbortController();
   response.once('close', () => hungUp.abort());

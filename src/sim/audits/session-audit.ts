@@ -114,7 +114,7 @@ class Audit implements World {
   async run(): Promise<SessionAudit> {
     const { increments } = this.#options;
     for (const node of this.#nodes) node.start();
-    this.#nodes[0]?.init({});
+    this.#nodes[0]?.init({ minUptimeMs: 0 });
     this.#killNowAndThen();
     let left = increments;
     const next = (): boolean => {

@@ -39,7 +39,7 @@ export class InitOperator {
     if (this.#hasSucceeded || !node.isRunning) return false;
     const request = { node, process: node.running };
     this.#open.add(request);
-    node.init({ timeoutMs: TIMEOUT_MS }, (cluster) => {
+    node.init({ timeoutMs: TIMEOUT_MS, minUptimeMs: 0 }, (cluster) => {
       if (cluster !== null) this.#answered(cluster);
       this.#hasSucceeded ||= cluster !== null;
       this.#open.delete(request);

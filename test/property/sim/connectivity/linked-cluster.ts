@@ -122,7 +122,7 @@ export class LinkedCluster implements World {
       node.freeBytes = freeBytes ?? null;
       node.start();
     }
-    this.nodes[0]?.init({});
+    this.nodes[0]?.init({ minUptimeMs: 0 });
     this.#loader = simulatedDriver(
       new ClientMachine('loader', this.kernel),
       this,
