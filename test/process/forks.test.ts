@@ -1,6 +1,7 @@
 /** Older copies of data directories start a second history under the same cluster id. Then the two histories meet. */
 import { cp, rename, rm } from 'node:fs/promises';
 
+import { connect } from 'quorate';
 import { expect, test } from 'vitest';
 
 import { waitFor } from '../../scripts/support/wait-for.mjs';
@@ -100,6 +101,39 @@ test.each(['a1', 'z1'])(
     await stopped(founder);
   },
 );
+
+test('no client or command chooses between a cluster and the old copy of a removed founder, which no node dials', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const [founder] = cluster.nodes;
+  if (founder === undefined) expect.unreachable('there is a founder');
+  await founder.stop();
+  await cp(founder.dataDir, copyOf(founder), { recursive: true });
+  await founder.start();
+  const heir = await cluster.backend.newcomer('n2');
+  heir.launch();
+  expect((await quorate(['member', 'add', heir.id, '--endpoints', founder.client])).code).toBe(0);
+  expect((await quorate(['member', 'remove', founder.id, '--endpoints', heir.client])).code).toBe(0);
+  await founder.stop();
+  await putBack(founder);
+  await founder.start();
+  await waitFor('n2 leads', async () => ((await heir.status()).role === 'leader' ? true : undefined));
+
+  const endpoints = `${founder.client},${heir.client}`;
+  for (const command of [['doctor'], ['status', '--check']]) {
+    const { code, out, err } = await quorate([...command, '--endpoints', endpoints]);
+    expect(out + err).toContain('two clusters have the same id');
+    expect(code).toBe(7);
+  }
+  // On a busy machine the second node can answer after the client has settled, which gives a warning instead.
+  const conflict = await connect(`quorate://${endpoints}`).then(
+    async (db) =>
+      await waitFor('the warning', () => db.status().conflict ?? undefined).finally(() => db.close()),
+    (error: unknown) => error,
+  );
+  expect(conflict).toMatchObject({ code: 'WRONG_CLUSTER' });
+});
 
 /**
  * Lets a majority lose writes: some of its nodes have missed them, and one is replaced by an older copy. That majority

@@ -142,7 +142,8 @@ export async function askCluster(
   const [own, ...others] = new Set(given.flatMap(({ status }) => status?.clusterId ?? []));
   const conflict = twoClusters(distinct(answers));
   if (conflict === null) return reportOf(answers, homes);
-  if (own === undefined || others.length > 0) {
+  const hasOneId = answers.every(({ status }) => (status?.clusterId ?? own) === own);
+  if (own === undefined || others.length > 0 || hasOneId) {
     throw new QuorateError('WRONG_CLUSTER', conflict, { details: { hint: ONE_CLUSTER } });
   }
   const ofOwn = answers.map((answer): Answer => {

@@ -7,6 +7,7 @@ interface Answering {
     readonly clusterId: string | null;
     readonly leader: string | null;
     readonly revision: number;
+    readonly members: readonly { readonly id: string }[];
   } | null;
 }
 
@@ -18,7 +19,7 @@ export const ONE_CLUSTER =
 export function twoClusters(nodes: readonly Answering[]): string | null {
   const up = nodes.flatMap(({ client, status }) => (status === null ? [] : [{ ...status, client }]));
   const ids = [...new Set(up.flatMap(({ clusterId }) => clusterId ?? []))];
-  if (ids.length < 2) return null;
+  if (ids.length < 2) return twoLeaders(up);
   const clusters = ids.map((clusterId) => {
     const own = up.filter((node) => node.clusterId === clusterId);
     const leader = own.find((node) => node.leader !== null)?.leader ?? null;
@@ -27,4 +28,27 @@ export function twoClusters(nodes: readonly Answering[]): string | null {
     return `${clusterId} (${leader === null ? 'no leader' : `${leader} leads`}, revision ${revision}) has ${places}`;
   });
   return `the nodes belong to ${ids.length} different clusters: ${clusters.join('; ')}`;
+}
+
+/**
+ * Describes two leaders of which neither is a member for the other. They have one cluster id if one runs on an old copy
+ * from before its removal. No node dials it then, so only a client that reaches both can notice.
+ */
+function twoLeaders(
+  up: readonly (NonNullable<Answering['status']> & { readonly client: string })[],
+): string | null {
+  const leaders = up.filter(({ id, leader }) => id === leader);
+  const strangers = leaders.filter((one) =>
+    leaders.some((other) => one !== other && !knows(one, other) && !knows(other, one)),
+  );
+  if (strangers.length === 0) return null;
+  const sides = strangers.map(
+    ({ id, client, members, revision }) =>
+      `${id} at ${client} leads ${members.map((member) => member.id).join(', ')} (revision ${revision})`,
+  );
+  return `two clusters have the same id, because a node was started on an older copy of its data: ${sides.join('; ')}`;
+}
+
+function knows({ members }: NonNullable<Answering['status']>, other: { readonly id: string }): boolean {
+  return members.some(({ id }) => id === other.id);
 }

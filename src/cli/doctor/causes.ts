@@ -14,7 +14,7 @@ interface CauseInfo {
 export const CAUSES = {
   'two-clusters': {
     level: 'critical',
-    meaning: 'The nodes have different cluster ids, as after a restore beside an old node that still runs.',
+    meaning: 'The nodes form two clusters, as after a restore beside an old node that still runs.',
   },
   'history-forked': {
     level: 'critical',

@@ -70,6 +70,18 @@ export function leaderAmong(links: Iterable<Link>): string | null {
 }
 
 /**
+ * Whether two nodes lead, and neither is a member for the other. One of them then runs on an old copy from before its
+ * removal, which has the same cluster id.
+ */
+export function hasTwoLeaders(links: readonly Link[]): boolean {
+  const leaders = links.filter(({ nodeId, view }) => view.leader === nodeId);
+  const knows = (one: Link, other: Link): boolean => one.view.members.some(({ id }) => id === other.nodeId);
+  return leaders.some((one) =>
+    leaders.some((other) => one !== other && !knows(one, other) && !knows(other, one)),
+  );
+}
+
+/**
  * Returns a map from each member's client address to the member's id. A node that has just started may report a member
  * without an address. For such a member, the map uses the addresses already recorded in `endpoints`.
  */

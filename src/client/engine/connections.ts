@@ -11,7 +11,7 @@ import type { ServerMessage, Topology } from '../../wire/messages/client-protoco
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { ClusterView, leaderAmong, whereMembersAre } from './cluster-view.ts';
+import { ClusterView, hasTwoLeaders, leaderAmong, whereMembersAre } from './cluster-view.ts';
 import { Endpoint, isForGood } from './state/endpoint.ts';
 import { brokenProtocol, twoClusters, unreachable, wentSilent } from './state/failures.ts';
 import { type ConnectionId, Link } from './state/link.ts';
@@ -66,6 +66,7 @@ export class Connections {
   #hangUps: ConnectionId[] = [];
   #nextConnection: ConnectionId = 1;
   #seedsMs = SEEDS_MS;
+  #hasTwoLeaders = false;
   /** When the client stops waiting for the addresses of its URL. Infinity before the first handshake; null once settled. */
   #settlesAt: Millis | null;
 
@@ -89,9 +90,10 @@ export class Connections {
     this.#seedsMs = Math.min(this.#seedsMs, timeoutMs / 4);
   }
 
-  /** Returns an error if an address leads to another cluster, and the program has not named one; otherwise null. */
+  /** Returns an error if the addresses lead to two clusters, unless the program has named one by its id; otherwise null. */
   conflict(): QuorateError | null {
     const endpoints = [...this.#endpoints.values()];
+    if (this.#hasTwoLeaders) return twoClusters(endpoints, this.view.clusterId);
     const isOther = endpoints.some(({ failure }) => failure?.code === 'WRONG_CLUSTER');
     return isOther && this.#options.clusterId === null ? twoClusters(endpoints, this.view.clusterId) : null;
   }
@@ -147,6 +149,7 @@ export class Connections {
     const { phase } = endpoint;
     if (phase.kind === 'open' && phase.link.leaving && phase.link.inFlight === 0) endpoint.left(now);
     else endpoint.failed(failure, now, this.#random);
+    this.#hasTwoLeaders &&= hasTwoLeaders([...this.links()]);
     if (!this.#isKnown(endpoint)) this.#endpoints.delete(endpoint.address);
     if (phase.kind === 'open') this.#events.linkLost(phase.link, failure, now);
   }
@@ -192,6 +195,7 @@ export class Connections {
   }
 
   #learn(topology: Topology, now: Millis): void {
+    this.#hasTwoLeaders = hasTwoLeaders([...this.links()]);
     if (this.view.learn(topology) && this.#options.discover) this.#discover(topology, now);
     for (const endpoint of this.#endpoints.values())
       if (!this.#isKnown(endpoint)) this.#retire(endpoint, now);

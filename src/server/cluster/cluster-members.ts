@@ -337,7 +337,8 @@ export class ClusterMembers {
     return refuse(
       'UNAVAILABLE',
       `${self} has data but no leader: a majority of ${this.voters.map(nameOf).join(', ')} has to run with its former data. ` +
-        `If that data is lost, make a new cluster from what is left. Stop all nodes, and run on ${self}: ` +
+        `If that data is lost, make a new cluster from what is left: from the node with the highest revision in quorate status. ` +
+        `If that is ${self}: stop all nodes, and run on ${self}: ` +
         `quorate snapshot save rescued.snapshot --data ${dataDir} && quorate snapshot restore rescued.snapshot --peers ${peers} ` +
         `--cluster ${clusterName} --output ${dataDir}.restored; then put each folder in ${dataDir}.restored in place of the data ` +
         'directory of its node, and start all nodes as usual',

@@ -1,7 +1,7 @@
 /**
  * A link is a connection whose handshake has completed. It tracks its requests, its watches and the node's liveness.
  */
-import type { ClientLimits, RequestId } from '../../../wire/messages/client-protocol.ts';
+import type { ClientLimits, RequestId, Topology } from '../../../wire/messages/client-protocol.ts';
 import type { OpenWatch } from './open-watch.ts';
 import {
   DEAD_MS,
@@ -60,7 +60,7 @@ export class Link {
   /** Number of requests in flight on this connection. */
   inFlight = 0;
   readonly watches = new Map<RequestId, OpenWatch>();
-  view: LeaderView;
+  view: Topology;
   /**
    * True if the node has announced its shutdown or is no longer a member. The connection then gets no new requests, and
    * is closed once it has none in flight.
@@ -87,7 +87,7 @@ export class Link {
 
   constructor(
     connection: ConnectionId,
-    welcome: { readonly nodeId: string; readonly limits: ClientLimits; readonly view: LeaderView },
+    welcome: { readonly nodeId: string; readonly limits: ClientLimits; readonly view: Topology },
     now: Millis,
   ) {
     this.connection = connection;
