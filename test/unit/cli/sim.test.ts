@@ -22,7 +22,7 @@ describe('invalid arguments are a usage error that contains the valid ones', () 
     ['--seed 1 --seeds 2 --only 3', '--only requires exactly one seed', 'omit --seeds'],
     ['--seed 1 --only 3;4', 'it must be a list of numbers like 3,7,9, or none', 'quorate sim --help'],
     ['--seed 1 --minutes 0.2 --only 999', 'seed 1 has no fault 999', 'numbered from 0 to'],
-    ['--seed 7 --minutes 0.2 --only 999', 'seed 7 has no fault 999', 'it has none'],
+    ['--seed 7 --minutes 0.2 --extras never --only 999', 'seed 7 has no fault 999', 'it has none'],
   ])('quorate sim %s', async (line, sentence, hint) => {
     const { code, out, err } = await sim(line);
     expect(err).toContain(sentence);
