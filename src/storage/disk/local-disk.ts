@@ -14,8 +14,13 @@ import { corrupt } from '../contract/refusals.ts';
 import { SNAPSHOT_FOLDER } from '../snapshots/manifest.ts';
 
 const PRIVATE_FOLDER = 0o700;
-/** A folder in the root of every ext4 file system. It is ignored when a data directory is listed. */
-const NOBODYS = 'lost+found';
+/**
+ * Folders that a file system keeps in the root of a volume: ext4, NetApp, Snapper and ZFS. They are ignored when a data
+ * directory is listed.
+ */
+const OF_THE_VOLUME: ReadonlySet<string> = new Set(['lost+found', '.snapshot', '.snapshots', '.zfs']);
+/** The errors of chmod for a folder of another user, and on a file system without modes. */
+const MODE_IS_FIXED: ReadonlySet<string | undefined> = new Set(['EPERM', 'EACCES', 'ENOTSUP', 'ENOSYS']);
 
 export const LOCAL_DISK: Disk = { at: (folder) => new LocalPlace(path.resolve(folder)) };
 
@@ -58,7 +63,16 @@ class LocalPlace implements Place {
   async closeToOthers(): Promise<readonly string[]> {
     const mode = (await stat(this.path)).mode & 0o777;
     if ((mode & 0o077) === 0) return [];
-    await chmod(this.path, PRIVATE_FOLDER);
+    try {
+      await chmod(this.path, PRIVATE_FOLDER);
+    } catch (error) {
+      if (!MODE_IS_FIXED.has(codeOf(error))) throw error;
+      // A Kubernetes volume with `fsGroup` belongs to root. The node creates its own files and folders private.
+      return [
+        `${this.path} is open to other users (mode ${mode.toString(8)}), and this user cannot change that; ` +
+          'the files that the node creates in it are private',
+      ];
+    }
     return [`${this.path} was open to other users (mode ${mode.toString(8)}); it is 700 now`];
   }
 
@@ -171,7 +185,7 @@ export async function listPlace(folder: string): Promise<readonly string[] | nul
 /** Returns null if there is no such folder. */
 export async function listFolder(folder: string): Promise<readonly string[] | null> {
   try {
-    return (await readdir(folder)).filter((name) => name !== NOBODYS);
+    return (await readdir(folder)).filter((name) => !OF_THE_VOLUME.has(name));
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return null;
     throw folderError(folder, error);
