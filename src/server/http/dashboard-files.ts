@@ -1,5 +1,5 @@
 /** Serves the dashboard (src/dashboard) from files of this package. */
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { CODE_FOLDER } from '../contract/package-files.ts';
 import { sendBytes, sendText } from './answers.ts';
@@ -15,6 +15,20 @@ const FILES: Readonly<Record<string, { readonly name: string; readonly type: str
 
 /** The paths of the dashboard's static files. They contain no cluster data, so they need no authentication. */
 export const DASHBOARD_PATHS = Object.keys(FILES);
+
+/**
+ * The content of each file by its path; null if the file is not built. The files are read when this module loads,
+ * because the package may be replaced or removed while the node runs.
+ */
+const CONTENTS = new Map(Object.entries(FILES).map(([path, { name }]) => [path, contentOf(name)]));
+
+function contentOf(name: string): Buffer | null {
+  try {
+    return readFileSync(new URL(name, FOLDER));
+  } catch {
+    return null;
+  }
+}
 
 /**
  * The Content-Security-Policy of the dashboard. Scripts and styles must come from this node, and strings cannot be
@@ -40,9 +54,9 @@ export function asksForDashboard({ headers }: IncomingMessage, path: string): bo
   return path === '/' ? headers.accept?.includes('text/html') === true : FILES[path] !== undefined;
 }
 
-export async function serveDashboard(response: ServerResponse, path: string): Promise<void> {
+export function serveDashboard(response: ServerResponse, path: string): void {
   const file = FILES[path];
-  const bytes = file && (await readFile(new URL(file.name, FOLDER)).catch(() => null));
+  const bytes = CONTENTS.get(path);
   if (!file || !bytes) return sendText(response, 404, `${path} is not built here: npm run build\n`);
   response.setHeader('content-security-policy', POLICY);
   response.setHeader('referrer-policy', 'no-referrer');

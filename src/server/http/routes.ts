@@ -75,7 +75,7 @@ async function answer(request: IncomingMessage, response: ServerResponse, node: 
       return await serveOrder(order, response, url, node);
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return sendNotAllowed(response, 'GET, HEAD');
-    if (asksForDashboard(request, url.path)) return await serveDashboard(response, url.path);
+    if (asksForDashboard(request, url.path)) return serveDashboard(response, url.path);
     if (OBSERVING.has(url.path)) node.require({ right: 'observe' }, url.path);
     if (url.path === '/readyz') checkNames('ready', url);
     return serveHealth(response, url, node);

@@ -1,8 +1,9 @@
-/** Serves etcd clients. The code for the etcd API is imported lazily, when the first etcd client connects. */
+/** Serves etcd clients. */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { EtcdAdapter, EtcdCluster, EtcdNode, Sender } from '../../etcd/index.ts';
+import { EtcdAdapter, EtcdError, GRPC } from '../../etcd/index.ts';
+import type { EtcdCluster, EtcdNode, Sender } from '../../etcd/index.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { BulkPauses } from '../clients/bulk-pauses.ts';
 import type { HostClock, NodeHost } from '../contract/host.ts';
@@ -32,7 +33,8 @@ const CLOSE_BOUND_MS = 1_000;
 
 export class EtcdPort implements EtcdNode {
   readonly #owner: EtcdOwner;
-  #adapter: Promise<EtcdAdapter> | null = null;
+  /** null until the first etcd client connects. */
+  #adapter: EtcdAdapter | null = null;
   #isClosed = false;
   /** The cached etcd ids of the cluster and of this member; null until the node has joined its cluster. */
   #identity: ReturnType<EtcdNode['identity']> | null = null;
@@ -41,13 +43,11 @@ export class EtcdPort implements EtcdNode {
     this.#owner = owner;
   }
 
-  async serve(socket: Socket, senderOf: SenderOfCall): Promise<void> {
-    // Handle socket errors while the adapter is loading. An 'error' event without a listener would crash the process.
+  serve(socket: Socket, senderOf: SenderOfCall): void {
+    // An 'error' event without a listener would end the process.
     socket.on('error', () => socket.destroy());
-    const adapter = await this.#opened();
-    const { EtcdError, GRPC } = await import('../../etcd/index.ts');
     if (this.#isClosed) return void socket.destroy();
-    adapter.serve(socket, (headers) => {
+    this.#opened().serve(socket, (headers) => {
       const sender = senderOf(headers);
       if ('code' in sender) return new EtcdError(GRPC.UNAUTHENTICATED, sender.message);
       return this.#sender(sender.caller, sender.address, sender.follow);
@@ -55,15 +55,9 @@ export class EtcdPort implements EtcdNode {
   }
 
   /** Answers an HTTP request to etcd's JSON gateway. */
-  async answer(
-    request: IncomingMessage,
-    response: ServerResponse,
-    caller: ClientCaller,
-    address: string,
-  ): Promise<void> {
-    const adapter = await this.#opened();
+  answer(request: IncomingMessage, response: ServerResponse, caller: ClientCaller, address: string): void {
     if (this.#isClosed) return void response.destroy();
-    adapter.answer(request, response, this.#sender(caller, address));
+    this.#opened().answer(request, response, this.#sender(caller, address));
   }
 
   #sender(caller: ClientCaller, address: string, follow?: Sender['follow']): Sender {
@@ -79,30 +73,11 @@ export class EtcdPort implements EtcdNode {
     };
   }
 
-  #opened(): Promise<EtcdAdapter> {
-    this.#adapter ??= this.#open();
-    return this.#adapter;
-  }
-
-  /**
-   * Loads the etcd adapter in steps, and lets the event loop run between them. Loading it and serving the first etcd
-   * calls without a pause blocked the loop for 100 ms.
-   */
-  async #open(): Promise<EtcdAdapter> {
+  #opened(): EtcdAdapter {
     const { clock, isShared, pauses, requestBytesMax } = this.#owner;
-    const nextTurn = async (): Promise<void> =>
-      await new Promise((resolve) => {
-        clock.schedule(0, resolve);
-      });
-    await import('node:http2');
-    await nextTurn();
-    const { EtcdAdapter: Adapter } = await import('../../etcd/index.ts');
-    await nextTurn();
-    return new Adapter(
-      this,
-      { now: clock.now, endOfTurn: clock.endOfTurn, isShared, pauses },
-      requestBytesMax,
-    );
+    const turns = { now: clock.now, endOfTurn: clock.endOfTurn, isShared, pauses };
+    this.#adapter ??= new EtcdAdapter(this, turns, requestBytesMax);
+    return this.#adapter;
   }
 
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {
@@ -149,14 +124,14 @@ export class EtcdPort implements EtcdNode {
   }
 
   /** Tells etcd clients to use other nodes (HTTP/2 GOAWAY). Calls in progress are still answered. */
-  async sayGoodbye(): Promise<void> {
-    (await this.#adapter)?.sayGoodbye();
+  sayGoodbye(): void {
+    this.#adapter?.sayGoodbye();
   }
 
   /** Resolves when all connections are closed. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    const adapter = await this.#adapter;
+    const adapter = this.#adapter;
     if (adapter === null) return;
     const cancel = this.#owner.clock.schedule(CLOSE_BOUND_MS, () => adapter.cut());
     await adapter.close();

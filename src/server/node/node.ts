@@ -191,12 +191,10 @@ export class RunningNode {
       onClient: this.#accept,
       onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
       onHttp: (request, response, ...from) => {
-        if (isForGateway(request))
-          void this.#etcd.answer(request, response, ...from).catch((error) => this.#fail(error));
+        if (isForGateway(request)) this.#etcd.answer(request, response, ...from);
         else void serveHttp(request, response, this.#http.askedBy(...from));
       },
-      onHttp2: (socket, senderOf) =>
-        void this.#etcd.serve(socket, senderOf).catch((error) => this.#fail(error)),
+      onHttp2: (socket, senderOf) => this.#etcd.serve(socket, senderOf),
       mayRead: (origin) => this.#recentEvents.pages.admits(origin),
     });
     try {
@@ -428,7 +426,7 @@ export class RunningNode {
   async stop(): Promise<void> {
     if (this.core !== null && this.#closing === null && this.#phase === 'serving') {
       this.#phase = 'stopping';
-      void this.#etcd.sayGoodbye();
+      this.#etcd.sayGoodbye();
       this.core.post({ type: 'stop' });
       await Promise.race([this.#stopped.promise, this.#failed.promise]);
     }
