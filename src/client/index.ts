@@ -14,6 +14,7 @@ import { isBytes } from '../wire/bytes/is-bytes.ts';
 import { tlsFailure } from '../wire/tls-failures.ts';
 import { connectOn } from './connect.ts';
 import type { Db } from './db.ts';
+import { lookup } from './host-names.ts';
 import type { ConnectOptions, TlsOptions } from './arguments/options.ts';
 import { offered, platformWith } from './requests/platform.ts';
 import type { OpenSocket, Platform, Socket } from './requests/platform.ts';
@@ -33,10 +34,14 @@ export async function connect(url: string, options: ConnectOptions = {}): Promis
   return await connectOn(node, url, options);
 }
 
+/** `ws` passes these options on to `net.connect`, although its types do not list them. */
+const TCP_OPTIONS = { lookup };
+
 const openSocket: OpenSocket = (url, subprotocol, events, credentials = null) => {
   const tls = credentials === null ? {} : certificates(credentials.tls);
   const socket = new WebSocket(url, offered(subprotocol, credentials), {
     ...tls,
+    ...TCP_OPTIONS,
     perMessageDeflate: false,
     maxPayload: SERVER_FRAME_BYTES_MAX,
     finishRequest: (request) => {

@@ -5,6 +5,7 @@
 import { request } from 'node:http';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { request as requestSecurely } from 'node:https';
+import { lookup } from '../../client/host-names.ts';
 import type { ConnectOptions } from '../../client/index.ts';
 import { readTlsFolder } from '../../client/tls-folder.ts';
 import { ERROR_CODES, isSecure, ORDER_HEADER, QuorateError } from '../../server/cli-exports.ts';
@@ -37,7 +38,7 @@ export function askAt(
     [ORDER_HEADER]: '1',
     ...(accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` }),
   };
-  const options = { method, signal, headers, agent: false } as const;
+  const options = { method, signal, headers, lookup, agent: false } as const;
   if (tls === undefined && accessToken === undefined && !isSecure(endpoints)) {
     return request(`http://${client}${path}`, options, answered).end();
   }

@@ -1,11 +1,20 @@
 /** Connects to another node over WebSocket. */
+import dns from 'node:dns';
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
+import { NameLookups } from '../../wire/names/name-lookups.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
+import { systemClock } from './clock.ts';
 import type { DialledSocket, DialPeer } from './frame-socket.ts';
 import { socketLimits, zeroMask } from './socket-options.ts';
+
+/** One instance for the whole process, because all look-ups share the threads of Node.js. */
+const { lookup } = new NameLookups({
+  lookup: (host, options, answer) => dns.lookup(host, options, answer),
+  now: () => systemClock.now(),
+});
 
 export const dialWebSocket: DialPeer = (address, frameBytesMax) => dial('ws', address, frameBytesMax, {});
 
@@ -16,8 +25,9 @@ export function dial(
   frameBytesMax: number,
   tls: ConnectionOptions,
 ): DialledSocket {
+  const connection: ConnectionOptions = { ...tls, lookup };
   return new WebSocket(`${scheme}://${formatEndpoint(address)}/`, PEER_SUBPROTOCOL, {
-    ...tls,
+    ...connection,
     ...socketLimits(frameBytesMax),
     generateMask: zeroMask,
     finishRequest: (request, socket) => {
