@@ -16,6 +16,7 @@ import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { LogStore, RememberedWrites } from '../../storage/index.ts';
 import type { Cancel } from '../../transport/index.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
+import { isOutOfDescriptors } from '../contract/failures.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 
@@ -158,7 +159,11 @@ export class WriteCounts {
     this.#isSaving = true;
     const { save, failed } = this.#options;
     this.#saving = save(Object.fromEntries(this.#remembered))
-      .catch(failed)
+      .catch((error: unknown) => {
+        // The counts only detect faults of peers, so they can wait for the next save.
+        if (isOutOfDescriptors(error)) this.#isSaved = false;
+        else failed(error);
+      })
       .finally(() => (this.#isSaving = false));
   }
 }

@@ -188,7 +188,7 @@ export const PAGE_BYTES_MAX = limit(
 export const CONNECTIONS_MAX = limit(
   'connectionsMax',
   kinds.integer('count', 1, 100_000),
-  'Maximum number of client connections to this node. The open file limit must be higher.',
+  'Maximum number of client connections to this node. A low limit of open files lowers it.',
 );
 
 export const IN_FLIGHT_PER_CONNECTION_MAX = limit(

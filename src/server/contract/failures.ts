@@ -16,3 +16,8 @@ export function brokenInvariant(error: unknown): QuorateError {
   const message = error instanceof Error ? error.message : String(error);
   return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });
 }
+
+/** Returns true if a file could not be opened because the process (EMFILE) or the system (ENFILE) has too many open. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && (error.code === 'EMFILE' || error.code === 'ENFILE');
+}

@@ -32,6 +32,8 @@ export interface NodeHost {
   openDirectory(settings: NodeSettings): Promise<NodeDirectory>;
   /** Reports the free space for the data directory, or null if it is unknown. */
   freeBytes(dataDir: string, done: (bytes: number | null) => void): void;
+  /** Returns the limit of open files (space/open-files.ts). If this is missing, only the settings limit connections. */
+  readonly openFilesMax?: () => number | 'exhausted' | null;
   /** Starts to measure the heap of the process for this node. If this is missing, heap usage is not monitored. */
   readonly openHeap?: () => HeapMeter;
   /**

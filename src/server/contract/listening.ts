@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
-import type { FrameSocket, HttpRefusal } from '../../transport/index.ts';
+import type { FrameSocket, HttpRefusal, Listener } from '../../transport/index.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 
 /** Authenticates an HTTP/2 (gRPC) call by its headers. Returns its sender, or the refusal. */
@@ -40,7 +40,10 @@ export interface BoundPort {
   close(): Promise<void>;
 }
 
+/** The limits of a port whose connections use file descriptors. A simulated port has none. */
+export type PortLimits = Pick<Listener, 'limitDescriptors' | 'stats'>;
+
 export interface BoundListeners {
-  readonly client: BoundPort;
+  readonly client: BoundPort & Partial<PortLimits>;
   readonly peer: BoundPort;
 }

@@ -24,6 +24,7 @@ import { processFigures } from '../metrics/process-figures.ts';
 import type { RunningCore } from '../contract/core.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { HeldSnapshot } from '../snapshots/on-demand.ts';
+import type { DescriptorFigures } from '../space/descriptor-watch.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
 import type { RecentPast, RecentEvents } from '../events/recent-events.ts';
 import type { HttpNode } from './http-node.ts';
@@ -46,6 +47,7 @@ export interface HttpOwner extends Pick<DrilledNode, 'faults'> {
   /** The source of the access rules. If it is missing, every caller may do everything. */
   readonly rules?: Pick<RulesSource, 'rules'> | undefined;
   readonly audit?: Audit | undefined;
+  readonly descriptors?: () => DescriptorFigures | null;
 }
 
 interface OpenRequest {
@@ -137,6 +139,7 @@ export class HttpRequests
         status: this.status(),
         meters,
         process: processFigures(),
+        descriptors: this.#owner.descriptors?.() ?? null,
         lastDrillAt: this.drills.lastAt,
         lastBackupAt: this.lastBackupAt,
         problems: this.#owner.past.problems,

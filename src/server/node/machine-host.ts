@@ -9,6 +9,7 @@ import type { Access } from '../access/access.ts';
 import type { HostClock, NodeHost } from '../contract/host.ts';
 import { freeBytesUnder } from '../space/free-bytes.ts';
 import { MachineHeap } from '../space/heap-meter.ts';
+import { openFilesMax } from '../space/open-files.ts';
 import { bindBoth } from './listeners.ts';
 
 /**
@@ -61,6 +62,7 @@ export const machineHost: NodeHost = {
       schedule: systemClock.schedule,
     }),
   freeBytes: (dataDir, done) => freeBytesUnder(path.resolve(dataDir), done),
+  openFilesMax,
   openHeap: () => new MachineHeap(),
   stateMemory: ({ dataDir, memoryBudgetBytes: budgetBytes }) => {
     const keySeed = randomBytes(4).readUInt32LE();

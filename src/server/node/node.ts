@@ -24,7 +24,7 @@ import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../contract/deferred.ts';
 import { asQuorateError } from '../contract/failures.ts';
 import type { NodeDirectory, NodeHost } from '../contract/host.ts';
-import type { BoundListeners, ListenerHandlers } from '../contract/listening.ts';
+import type { BoundListeners, ListenerHandlers, PortLimits } from '../contract/listening.ts';
 import type { Logger } from '../contract/logger.ts';
 import type { ConnectionId, LoopEvent } from '../contract/loop-io.ts';
 import { RecentEvents } from '../events/recent-events.ts';
@@ -32,6 +32,7 @@ import { HttpBodies } from '../http/bodies.ts';
 import { HttpRequests } from '../http/requests.ts';
 import { serveHttp } from '../http/routes.ts';
 import { FailoverRecords } from '../leader/failover-records.ts';
+import { DescriptorWatch } from '../space/descriptor-watch.ts';
 import { DiskWatch } from '../space/disk-watch.ts';
 import { HeapWatch } from '../space/heap-watch.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
@@ -63,6 +64,7 @@ export class RunningNode {
   #isReady = false;
   #hasFailed = false;
   #listeners: BoundListeners | null = null;
+  #descriptors: DescriptorWatch | null = null;
   #starting: Promise<void> = Promise.resolve();
   #directory: NodeDirectory | null = null;
   #peers: Peers | null = null;
@@ -106,6 +108,7 @@ export class RunningNode {
         faults: host.faults,
         rules: host.rules,
         audit: host.audit,
+        descriptors: () => this.#descriptors?.figures ?? null,
         init: (options) => this.init(options),
         changeMembers: (wish, timeoutMs) => this.#changes.make(wish, timeoutMs),
       },
@@ -197,12 +200,14 @@ export class RunningNode {
       onHttp2: (socket, senderOf) => this.#etcd.serve(socket, senderOf),
       mayRead: (origin) => this.#recentEvents.pages.admits(origin),
     });
+    this.#watchDescriptors(this.#listeners.client);
     try {
       const hasRoom = await this.#disk.begin(() => void this.#start().catch((error) => this.#fail(error)));
       if (hasRoom) await this.#start();
       this.#heap?.start();
       this.#followRules();
     } catch (error) {
+      this.#descriptors?.stop();
       this.#disk.stop();
       this.#heap?.stop();
       await closeAll(Object.values(this.#listeners));
@@ -227,6 +232,14 @@ export class RunningNode {
     if (this.core !== null) return this.#clients.accept(socket, caller, address);
     this.#clients.turnAway(socket, this.#recovering, this.#waitingFor(), this.#host.clock.now());
   };
+
+  #watchDescriptors(port: BoundListeners['client']): void {
+    const { openFilesMax, clock } = this.#host;
+    if (openFilesMax === undefined || !hasLimits(port)) return;
+    const { connectionsMax } = this.#settings.limits;
+    this.#descriptors = new DescriptorWatch({ port, connectionsMax, openFilesMax, clock, log: this.#log });
+    this.#descriptors.start();
+  }
 
   #followRules(): void {
     const { rules: source, audit, clock } = this.#host;
@@ -440,6 +453,7 @@ export class RunningNode {
 
   async #closeParts(): Promise<void> {
     this.#inits.close();
+    this.#descriptors?.stop();
     this.#disk.stop();
     this.#heap?.stop();
     this.#host.rules?.stop();
@@ -468,6 +482,10 @@ export class RunningNode {
     const told = (): void => this.#failed.resolve(error);
     this.#close().then(told, told);
   }
+}
+
+function hasLimits(port: Partial<PortLimits>): port is PortLimits {
+  return port.limitDescriptors !== undefined && port.stats !== undefined;
 }
 
 /** Closes all parts at the same time, so that their timeouts do not add up. */

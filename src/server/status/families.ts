@@ -5,11 +5,13 @@ import { type Family, histogramSamples, type Sample } from '../metrics/expositio
 import type { Meters } from '../metrics/meters.ts';
 import type { ProcessFigures } from '../metrics/process-figures.ts';
 import { STAGES } from '../metrics/stage-clock.ts';
+import type { DescriptorFigures } from '../space/descriptor-watch.ts';
 
 export interface MetricSources {
   readonly status: NodeStatus;
   readonly meters: Meters;
   readonly process: ProcessFigures;
+  readonly descriptors: DescriptorFigures | null;
   /** When the last fault drill began, in milliseconds since 1970; 0 for never. */
   readonly lastDrillAt: number;
   /** When a client last fetched a backup, in milliseconds since 1970; 0 for never. */
@@ -135,6 +137,18 @@ export const METRICS: readonly Row[] = [
   },
   gauge('quorate_open_requests', 'Requests in progress.', ({ openRequests }) => openRequests),
   gauge('quorate_connections', 'Connected clients.', ({ connections }) => connections),
+  {
+    name: 'quorate_connections_max',
+    type: 'gauge',
+    help: 'Limit of connected clients: the setting connectionsMax, or less if the limit of open files is too low.',
+    value: ({ descriptors }) => descriptors?.connectionsMax ?? [],
+  },
+  {
+    name: 'quorate_connections_over_limit_total',
+    type: 'counter',
+    help: 'Connections that were closed or refused because the client port was full.',
+    value: ({ descriptors }) => descriptors?.connectionsOverLimit ?? [],
+  },
   {
     name: 'quorate_member_linked',
     type: 'gauge',
@@ -278,6 +292,12 @@ export const METRICS: readonly Row[] = [
     type: 'gauge',
     help: 'Memory of the process.',
     value: ({ process }) => process.residentBytes,
+  },
+  {
+    name: 'process_max_fds',
+    type: 'gauge',
+    help: 'Limit of open files and sockets of the process.',
+    value: ({ descriptors }) => descriptors?.openFilesMax ?? [],
   },
   {
     name: 'nodejs_heap_used_bytes',

@@ -13,7 +13,7 @@ interface Arrival {
 }
 
 export class ConnectionLimit {
-  readonly #max: number;
+  #max: number;
   readonly #clock: Pick<Clock, 'now'>;
   readonly #sureMs: number;
   readonly #arrivals = new Map<Socket, Arrival>();
@@ -55,6 +55,19 @@ export class ConnectionLimit {
     const isSure = neighbours.size === largest.size && this.#ageOf(oldest) < this.#sureMs;
     const leaving = isSure ? socket : oldest;
     this.free(leaving);
+    return leaving;
+  }
+
+  /** Changes the limit. Returns the connections beyond it, which the caller must close. */
+  resize(max: number): readonly Socket[] {
+    this.#max = max;
+    const leaving: Socket[] = [];
+    while (this.size > max) {
+      const [oldest] = this.#largest();
+      if (oldest === undefined) break;
+      this.free(oldest);
+      leaving.push(oldest);
+    }
     return leaving;
   }
 

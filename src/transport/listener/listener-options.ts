@@ -88,6 +88,11 @@ export const LISTENER_LIMITS: ListenerLimits = {
 
 export interface ListenerStats {
   readonly webSockets: number;
+  /** The current limit of WebSockets: `connectionsMax`, or less if the port has too few file descriptors. */
+  readonly webSocketsMax: number;
+  /** The number of connections that were closed or refused because the port was at one of its limits. */
+  readonly overLimit: number;
+  readonly http: number;
   readonly silent: number;
   /** The number of connections that were closed to make room for new ones. */
   readonly displaced: number;

@@ -58,7 +58,11 @@ export class Listener {
   readonly #awaited = new WeakSet<ServerResponse>();
   readonly #calls: OpenCalls;
   #address: Endpoint | null = null;
+  /** The file descriptors for connections that have sent something. WebSockets and HTTP connections share them. */
+  #establishedMax = Number.POSITIVE_INFINITY;
+  #webSocketsMax: number;
   #displaced = 0;
+  #webSocketsOverLimit = 0;
   #refused = 0;
   #invalidRequests = 0;
   #closing: Promise<void> | null = null;
@@ -70,6 +74,7 @@ export class Listener {
     this.#webSockets = new OpenSockets(this.#clock, this.#limits, options.refuse);
     this.#silent = new ConnectionLimit(this.#limits.silentMax, this.#clock, SURE_MS);
     this.#http = new ConnectionLimit(options.connectionsMax, this.#clock, 0);
+    this.#webSocketsMax = options.connectionsMax;
     this.#calls = new OpenCalls(this.#clock, (request) => options.refuse?.(request, 'answer') ?? null);
     this.#upgrader = new WebSocketServer({
       ...socketLimits(options.frameBytesMax),
@@ -157,6 +162,36 @@ export class Listener {
     this.#calls.judgeAgain();
   }
 
+  /**
+   * Limits the file descriptors of all connections together, and closes the connections beyond that. Up to an eighth is
+   * kept for new connections and an eighth for HTTP, so that a port full of WebSockets still answers health checks.
+   */
+  limitDescriptors(max: number): void {
+    const eighth = Math.ceil(max / 8);
+    const silentMax = Math.min(this.#limits.silentMax, eighth);
+    this.#establishedMax = max - silentMax;
+    this.#webSocketsMax = Math.min(this.#options.connectionsMax, this.#establishedMax - eighth);
+    if (this.#webSockets.size > this.#webSocketsMax) {
+      this.#webSocketsOverLimit += this.#webSockets.size - this.#webSocketsMax;
+      this.#webSockets.cut(this.#webSocketsMax);
+    }
+    this.#resize(this.#silent, silentMax);
+    this.#fitHttp();
+  }
+
+  /** Gives HTTP connections the file descriptors that WebSockets do not use. */
+  #fitHttp(): void {
+    const left = this.#establishedMax - Math.min(this.#webSockets.size, this.#webSocketsMax);
+    this.#resize(this.#http, Math.min(this.#options.connectionsMax, left));
+  }
+
+  #resize(places: ConnectionLimit, max: number): void {
+    for (const socket of places.resize(max)) {
+      this.#displaced += 1;
+      socket.destroy();
+    }
+  }
+
   /** The bound address, including the actual port number. Throws before `open`; remains available after `close`. */
   get address(): Endpoint {
     if (this.#address === null) throw new Error('the listener is not open');
@@ -166,6 +201,9 @@ export class Listener {
   stats(): ListenerStats {
     return {
       webSockets: this.#webSockets.size,
+      webSocketsMax: this.#webSocketsMax,
+      overLimit: this.#displaced + this.#webSocketsOverLimit,
+      http: this.#http.size,
       silent: this.#silent.size,
       displaced: this.#displaced,
       refused: this.#refused,
@@ -202,6 +240,7 @@ export class Listener {
       this.#silent.free(socket);
       this.#http.free(socket);
     });
+    this.#fitHttp();
     this.#place(socket, this.#silent);
   }
 
@@ -314,8 +353,10 @@ export class Listener {
   #full(): HttpRefusal | null {
     if (this.#closing !== null)
       return { status: 503, code: 'OVERLOADED', message: 'this node is stopping; use another node' };
-    if (this.#webSockets.size < this.#options.connectionsMax) return null;
-    const message = `this node has ${this.#options.connectionsMax} connections, its limit (connectionsMax); use another node`;
+    if (this.#webSockets.size < this.#webSocketsMax) return null;
+    this.#webSocketsOverLimit += 1;
+    const limit = this.#webSocketsMax < this.#options.connectionsMax ? 'open files' : 'connectionsMax';
+    const message = `this node has ${this.#webSocketsMax} connections, its limit (${limit}); use another node`;
     return { status: 503, code: 'OVERLOADED', message };
   }
 

@@ -87,8 +87,10 @@ export class OpenSockets {
     for (const socket of this.#sockets.keys()) closeWith(socket, CLOSE_GOING_AWAY, 'the node is stopping');
   }
 
-  cut(): void {
-    for (const socket of this.#sockets.keys()) socket.terminate();
+  /** Destroys the oldest WebSockets, so that at most `keeping` remain. */
+  cut(keeping = 0): void {
+    for (const socket of [...this.#sockets.keys()].slice(0, Math.max(0, this.size - keeping)))
+      socket.terminate();
   }
 
   #cutAfter(webSocket: WebSocket, delayMs: number): void {
