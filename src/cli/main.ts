@@ -43,6 +43,7 @@ outliveTerminal();
 const code = await run(process.argv.slice(2), process);
 // If the command was interrupted because the reader closed standard output (`quorate scan | head`), exit with 0.
 process.exitCode = code === EXIT.interrupted && nobodyReads.aborted ? EXIT.ok : code;
-await delivered(process.stdout, RESULT_MS);
+// The ready line of a node is no result: a node that has stopped must exit even if its output is not read.
+await delivered(process.stdout, process.argv[2] === 'start' ? 0 : RESULT_MS);
 await delivered(process.stderr, LAST_WORDS_MS);
 setTimeout(() => process.exit(), LINGER_MS).unref();

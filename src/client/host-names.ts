@@ -7,4 +7,5 @@ export const { lookup } = new NameLookups({
   // Read `dns.lookup` at each call, as `net.connect` does: programs replace it for caching and tracing.
   lookup: (host, options, answer) => dns.lookup(host, options, answer),
   now: () => performance.now(),
+  soon: (task) => queueMicrotask(task),
 });

@@ -38,9 +38,18 @@ export class Running implements AsyncDisposable {
   #err: Buffer[] = [];
   #alive = true;
 
-  /** `program` is another program to run instead of the command line. */
-  constructor(args: readonly string[], env: Record<string, string> = {}, program: string = MAIN) {
-    const child = spawn(process.execPath, [program, ...args], { env: { ...withoutOurs(), ...env } });
+  /**
+   * `program` is another program to run instead of the command line. `through` is a command that executes Node.js in its
+   * own process, such as `prlimit`.
+   */
+  constructor(
+    args: readonly string[],
+    env: Record<string, string> = {},
+    program: string = MAIN,
+    through: readonly string[] = [],
+  ) {
+    const [command = '', ...words] = [...through, process.execPath, program, ...args];
+    const child = spawn(command, words, { env: { ...withoutOurs(), ...env } });
     this.#child = child;
     leftovers.born(child.pid);
     child.stdout.on('data', (chunk: Buffer) => this.#out.push(chunk));

@@ -69,6 +69,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   INCARNATION_FENCED: 'test/unit/server/place-search.test.ts',
   EPOCH_FENCED: 'test/unit/server/cluster-members.test.ts',
   CONFIG_INVALID: 'test/cli/start.test.ts',
+  RESOURCE_UNAVAILABLE: 'test/process/surroundings.test.ts',
   ADDRESS_IN_USE: 'test/cli/start.test.ts',
   DATA_LOCKED: 'test/cli/start.test.ts',
   DATA_DIR_UNUSABLE: 'test/cli/start.test.ts',

@@ -70,9 +70,7 @@ test('for every problem that prevents a node from joining, the printed command r
 
   // The node first has no certificate, and then is not a member.
   n4.launch(argsOf(n4));
-  expect((await n4.exit).code).toBe(2);
-  await shell.type(await printed(n4, /^ {2}(quorate certs .+)/u));
-  n4.launch(argsOf(n4));
+  await shell.type(await printed(n4, /"hint":".*\\n {2}(quorate certs [^"]+)"/u));
   await shell.type(await printed(n4, /(quorate member add n4)/u));
   await n4.ready();
 

@@ -13,6 +13,12 @@ test('every file, title and invariant that docs/guarantees.md names exists', () 
   expect(missingEvidence(PAGE)).toEqual([]);
 });
 
+test('every line about the surroundings of a node names tests that exist', () => {
+  const page = readText('docs/node-behaviour.md');
+  const table = { path: 'docs/node-behaviour.md', text: page.slice(page.indexOf('| what | case |')) };
+  expect([...unheldClaims(table), ...missingEvidence(table)]).toEqual([]);
+});
+
 test.each([
   ['## A\n\nIt holds.\n', 'no footnote: It holds.'],
   ['## A\n\n- One.[^a]\n- Two.\n\n[^a]: x\n', 'no footnote: - Two.'],

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { AccessRules, type Rule } from '../../server/authorization/access-rules.ts';
 import { QuorateError } from '../../server/cli-exports.ts';
 import { callerOf } from '../../server/config/caller-weights.ts';
+import { textOfFile } from '../../server/config/file-text.ts';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.ts';
 import type { Output } from '../terminal/output.ts';
 
@@ -43,7 +44,7 @@ export async function answerCan(
 }
 
 async function readRules(file: string): Promise<AccessRules> {
-  const text = await readFile(file, 'utf8').catch((cause: unknown) => {
+  const text = await readFile(file).then(textOfFile, (cause: unknown) => {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw new QuorateError('INVALID_ARGUMENT', `the rules cannot be read: ${why}`, { cause });
   });

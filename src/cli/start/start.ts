@@ -1,7 +1,7 @@
 /** Runs one node in the foreground, from reading its settings to an orderly stop. */
 import { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
-import { destination, pino, stdTimeFunctions } from 'pino';
 import type { Logger } from 'pino';
 import type { RunningNode } from '../../server/index.ts';
 import { sharesOf, smallestMemoryFor } from '../../server/config/memory-shares.ts';
@@ -12,12 +12,17 @@ import { QuorateError, formatEndpoint } from '../../server/cli-exports.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
 import type { Io } from '../terminal/io.ts';
+import { loggerFor } from './logger.ts';
 import { machineMemoryBytes } from './machine-memory.ts';
 import { Stopping } from '../terminal/stopping.ts';
 import { tuneV8 } from './v8-tuning.ts';
 import { withWayBack } from './recovery-hints.ts';
 
 const MIB = 1_024 * 1_024;
+
+/** How long a start is repeated while something that it needs is missing. Then the supervisor takes over. */
+const RETRY_FOR_MS = 60_000;
+const RETRY_EVERY_MS = 1_000;
 
 export interface StartOptions {
   /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
@@ -50,14 +55,15 @@ function refuseLittleMemory({ memoryBytes, limits: { valueBytesMax } }: NodeSett
 async function run(settings: NodeSettings, io: Io, options: StartOptions): Promise<ExitCode> {
   if (options.dieWithParent) dieWithParent();
   tuneV8(sharesOf(settings.memoryBytes).garbage);
-  const log = loggerFor(settings);
+  const log = loggerFor(settings, io.stderr);
   warn(settings, log);
   outliveReaders(io, log);
+  ignoreUserSignals(log);
   // Install the signal handlers before the node starts, so that a signal during startup also stops it gracefully.
   using stopping = new Stopping({ heedsHangup: hangupHeeder(log) });
-  // The server code is imported only now, so that errors in the settings are reported without waiting for it to load.
-  const { startNode } = await import('../../server/index.ts');
-  const node = await startNode(settings, { log });
+  const patienceMs = io.stderr.isTTY === true ? 0 : RETRY_FOR_MS;
+  const node = await startWhenPossible(settings, log, { stopping, patienceMs, line: options.line });
+  if (node === null) return EXIT.ok;
   log.info({ ...addressesOf(node), waitingFor: node.status().waitingFor }, 'listening');
   const readying = node.ready.then(() => sayReady(node, io));
   // Avoid an unhandled rejection: if the node fails before it is ready, `node.failed` reports the error.
@@ -68,6 +74,52 @@ async function run(settings: NodeSettings, io: Io, options: StartOptions): Promi
   await Promise.race([node.stop(), node.failed.then((error) => Promise.reject(error))]);
   log.info({}, 'stopped');
   return EXIT.ok;
+}
+
+interface Retrying {
+  readonly stopping: Stopping;
+  /** 0 on a terminal, where a person waits for the error. */
+  readonly patienceMs: number;
+  readonly line: string;
+}
+
+/**
+ * Starts the node, and tries again while its address, a host name or a file is not there yet, as at boot. Returns null
+ * if a signal has ended the waiting.
+ */
+async function startWhenPossible(
+  settings: NodeSettings,
+  log: Logger,
+  { stopping, patienceMs, line }: Retrying,
+): Promise<RunningNode | null> {
+  // The server code is imported only now, so that errors in the settings are reported without waiting for it to load.
+  const { startNode } = await import('../../server/index.ts');
+  const until = performance.now() + patienceMs;
+  let logged = '';
+  for (;;) {
+    try {
+      return await startNode(settings, { log });
+    } catch (error) {
+      if (!QuorateError.is(error) || error.code !== 'RESOURCE_UNAVAILABLE' || performance.now() >= until)
+        throw error;
+      const { code, message, details } = withWayBack(error, settings, line);
+      if (message !== logged) log.warn({ code, hint: details.hint }, `waiting to start: ${message}`);
+      logged = message;
+    }
+    const signal = await Promise.race([stopping.asked, pause(RETRY_EVERY_MS, null)]);
+    if (signal === null) continue;
+    log.info({ signal }, 'stopped');
+    return null;
+  }
+}
+
+/**
+ * Ignores the signals with which log rotation tells other servers to reopen their files. By default, SIGUSR2 ends the
+ * process, and SIGUSR1 opens the debugger of Node.js to every user of the machine.
+ */
+function ignoreUserSignals(log: Logger): void {
+  for (const signal of ['SIGUSR1', 'SIGUSR2'] as const)
+    process.on(signal, () => log.info({ signal }, `${signal} ignored`));
 }
 
 function sayReady(node: RunningNode, io: Io): void {
@@ -106,25 +158,6 @@ function addressesOf({ clientAddress, peerAddress }: RunningNode): {
   readonly peer: string;
 } {
   return { client: formatEndpoint(clientAddress), peer: formatEndpoint(peerAddress) };
-}
-
-/** Most bytes of log lines that are buffered while standard error cannot be written. */
-const UNWRITTEN_BYTES_MAX = 1024 * 1024;
-
-/**
- * Creates the logger. It writes synchronously, so that the last line before a crash is not lost. Lines that cannot be
- * written, for example on a full disk, are retried with the next line and never stop the node.
- */
-function loggerFor({ id, logLevel }: NodeSettings): Logger {
-  const options = {
-    level: logLevel,
-    base: { node: id },
-    timestamp: stdTimeFunctions.isoTime,
-    formatters: { level: (label: string) => ({ level: label }) },
-  };
-  const lines = destination({ fd: 2, sync: true, maxLength: UNWRITTEN_BYTES_MAX });
-  lines.on('error', () => {});
-  return pino(options, lines);
 }
 
 function warn(settings: NodeSettings, log: Logger): void {

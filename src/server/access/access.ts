@@ -92,7 +92,7 @@ export class Access {
     this.#warnOfPublicKey();
   }
 
-  /** Reads the certificates and the access tokens. Rejects with CONFIG_INVALID if a file cannot be used. */
+  /** Reads the certificates and the access tokens. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
   static async open(
     settings: AccessSettings,
     log: Logger,

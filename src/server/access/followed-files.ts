@@ -3,6 +3,7 @@
  * new content is used only after two polls in a row have returned it.
  */
 import type { Cancel, Clock } from '../../transport/index.ts';
+import { QuorateError } from '../../wire/errors.ts';
 import type { Logger } from '../contract/logger.ts';
 
 const LOOK_EVERY_MS = 1_000;
@@ -42,12 +43,21 @@ export class FollowedFile<Content, Value> {
     this.#value = form.parse(content);
   }
 
-  /** Reads the file for the first time. Rejects if the file cannot be read or its content is invalid. */
+  /**
+   * Reads the file for the first time. Rejects if the file cannot be read or its content is invalid. Invalid content
+   * without a line break at its end may be half-written, so the error is then RESOURCE_UNAVAILABLE.
+   */
   static async open<Content, Value>(
     form: FileForm<Content, Value>,
     log: Logger,
   ): Promise<FollowedFile<Content, Value>> {
-    return new FollowedFile(form, log, await form.read());
+    const content = await form.read();
+    try {
+      return new FollowedFile(form, log, content);
+    } catch (cause) {
+      if (!QuorateError.is(cause) || form.textOf(content).endsWith('\n')) throw cause;
+      throw new QuorateError('RESOURCE_UNAVAILABLE', cause.message, { cause, details: cause.details });
+    }
   }
 
   /** The parsed value of the last valid content of the file. */

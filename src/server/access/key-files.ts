@@ -33,18 +33,21 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
  */
 export const CERTS_HINT = 'quorate certs makes all certificates of a cluster';
 
-/** Reads the files in the TLS folder. Rejects with CONFIG_INVALID if a file is unreadable or world-writable. */
+/** Reads the files in the TLS folder. Rejects as `readOwnFile` does. */
 export async function readKeyTexts(folder: string): Promise<KeyTexts> {
   const read = async (name: string): Promise<{ readonly text: string; readonly isPublic: boolean }> =>
     await readOwnFile(path.join(folder, name), 'a file for TLS', CERTS_HINT);
-  const [cert, key, ca] = await Promise.all([TLS_FILES.cert, TLS_FILES.key, TLS_FILES.ca].map(read));
+  // Read one file at a time. If the folder hangs, each read blocks one of the four threads that LevelDB also needs.
+  const cert = await read(TLS_FILES.cert);
+  const key = await read(TLS_FILES.key);
+  const ca = await read(TLS_FILES.ca);
   const revoked = await readOwnFile(path.join(folder, TLS_FILES.revoked), 'a file for TLS').catch(absent);
   return {
-    cert: cert?.text ?? '',
-    key: key?.text ?? '',
-    ca: ca?.text ?? '',
+    cert: cert.text,
+    key: key.text,
+    ca: ca.text,
     revoked: revoked.text,
-    isKeyPublic: key?.isPublic === true,
+    isKeyPublic: key.isPublic,
   };
 }
 
@@ -54,8 +57,9 @@ function absent(error: unknown): { readonly text: string } {
 }
 
 /**
- * Parses and validates the TLS files of node `id`. Throws CONFIG_INVALID with the file and what is wrong with it. `now`
- * is in milliseconds since 1970.
+ * Parses and validates the TLS files of node `id`. `now` is in milliseconds since 1970. Throws CONFIG_INVALID for the
+ * certificate of another node. Throws RESOURCE_UNAVAILABLE for faults that can pass by themselves: the files are being
+ * written or renewed, or the clock is not set yet.
  */
 export function checkedKeys(texts: KeyTexts, folder: string, id: string, now: number): NodeKeys {
   const files = {
@@ -66,26 +70,32 @@ export function checkedKeys(texts: KeyTexts, folder: string, id: string, now: nu
   };
   const [own, ...between] = certificatesIn(texts.cert, files.cert);
   const authorities = certificatesIn(texts.ca, files.ca);
-  if (own === undefined) throw invalid(files.cert, 'has no certificate');
-  if (!isKeyOf(own, texts.key, files.key)) throw invalid(files.key, `is not the key of ${files.cert}`);
+  if (own === undefined) throw unusable(files.cert, 'has no certificate');
+  if (!isKeyOf(own, texts.key, files.key)) throw unusable(files.key, `is not the key of ${files.cert}`);
   const named = nodeNamed(own.toLegacyObject());
-  if (named !== id) throw invalid(files.cert, `is the certificate of ${named ?? 'no node'}, not of ${id}`);
+  if (named !== id) {
+    const message = `${files.cert} is the certificate of ${named ?? 'no node'}, not of ${id}`;
+    throw new QuorateError('CONFIG_INVALID', message, { details: { hint: CERTS_HINT } });
+  }
   const chain = chainOf(own, between, authorities);
-  if (chain === null) throw invalid(files.cert, `is not signed by the CA in ${files.ca}`);
+  if (chain === null) throw unusable(files.cert, `is not signed by the CA in ${files.ca}`);
   const endsAt = endOf(chain);
-  if (endsAt <= now) throw invalid(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
-  if (Date.parse(own.validFrom) > now) throw invalid(files.cert, `is not valid before ${own.validFrom}`);
+  if (endsAt <= now)
+    throw unusable(files.cert, `or its CA has expired, at ${new Date(endsAt).toISOString()}`);
+  if (Date.parse(own.validFrom) > now) throw unusable(files.cert, `is not valid before ${own.validFrom}`);
   const trust = new Trust(authorities, parseRevoked(texts.revoked, files.revoked));
   return { ...texts, own, trust, endsAt };
 }
 
 function certificatesIn(text: string, file: string): readonly X509Certificate[] {
   const found = text.match(PEM) ?? [];
-  if (found.length === 0) throw invalid(file, 'has no certificate in PEM');
+  if (found.length === 0) throw unusable(file, 'has no certificate in PEM');
+  if (text.split('-----BEGIN CERTIFICATE').length - 1 > found.length)
+    throw unusable(file, 'has an incomplete certificate');
   try {
     return found.map((each) => new X509Certificate(each));
   } catch (cause) {
-    throw invalid(file, 'has a certificate that cannot be read', cause);
+    throw unusable(file, 'has a certificate that cannot be read', cause);
   }
 }
 
@@ -93,10 +103,13 @@ function isKeyOf(certificate: X509Certificate, key: string, file: string): boole
   try {
     return certificate.checkPrivateKey(createPrivateKey(key));
   } catch (cause) {
-    throw invalid(file, 'has no PEM private key, or the key is password-protected', cause);
+    throw unusable(file, 'has no PEM private key, or the key is password-protected', cause);
   }
 }
 
-function invalid(file: string, what: string, cause?: unknown): QuorateError {
-  return new QuorateError('CONFIG_INVALID', `${file} ${what}`, { cause, details: { hint: CERTS_HINT } });
+function unusable(file: string, what: string, cause?: unknown): QuorateError {
+  return new QuorateError('RESOURCE_UNAVAILABLE', `${file} ${what}`, {
+    cause,
+    details: { hint: CERTS_HINT },
+  });
 }

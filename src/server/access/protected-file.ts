@@ -2,8 +2,10 @@
  * Reads files that control access, such as keys and tokens. A world-writable file is refused, because any user of the
  * machine could edit it to gain access.
  */
+import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { QuorateError } from '../../wire/errors.ts';
+import { textOfFile } from '../config/file-text.ts';
 
 const OTHERS_WRITE = 0o002;
 const OTHERS_READ = 0o004;
@@ -15,24 +17,29 @@ export interface OwnFile {
 }
 
 /**
- * Reads a file. Rejects with CONFIG_INVALID if the file is unreadable or world-writable. `what` describes the file in
- * the error message, and `hint` is added to that error.
+ * Reads a file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, and with CONFIG_INVALID if it is world-writable or
+ * not a regular file. `what` describes the file in the error message, and `hint` is added to that error.
  */
 export async function readOwnFile(file: string, what: string, hint?: string): Promise<OwnFile> {
   try {
-    await using opened = await open(file);
-    const { mode } = await opened.stat();
+    // Without O_NONBLOCK, opening a named pipe would block a thread of Node.js until the pipe has a writer.
+    await using opened = await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
+    const found = await opened.stat();
+    if (!found.isFile()) {
+      const details = { hint: 'the node reads this file again every second, so it cannot be a pipe' };
+      throw new QuorateError('CONFIG_INVALID', `${file} is not a regular file`, { details });
+    }
     // Skip the check on Windows, which has no Unix permission bits: Node.js reports every file as world-writable.
-    const rights = process.platform === 'win32' ? 0 : mode & 0o777;
+    const rights = process.platform === 'win32' ? 0 : found.mode & 0o777;
     if ((rights & OTHERS_WRITE) !== 0) {
       const message = `${file} can be written by every user of this machine (mode ${rights.toString(8)})`;
       throw new QuorateError('CONFIG_INVALID', message, { details: { hint: `chmod o-w ${file}` } });
     }
-    return { text: await opened.readFile('utf8'), isPublic: (rights & OTHERS_READ) !== 0 };
+    return { text: textOfFile(await opened.readFile()), isPublic: (rights & OTHERS_READ) !== 0 };
   } catch (cause) {
     if (QuorateError.is(cause)) throw cause;
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('CONFIG_INVALID', `${what} cannot be read: ${why}`, {
+    throw new QuorateError('RESOURCE_UNAVAILABLE', `${what} cannot be read: ${why}`, {
       cause,
       details: hint === undefined ? {} : { hint },
     });

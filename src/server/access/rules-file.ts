@@ -19,7 +19,7 @@ export class RulesFile implements RulesSource {
     this.#looks = new RegularLooks([file]);
   }
 
-  /** Reads and parses the access rules. Rejects with CONFIG_INVALID if the file is unreadable or invalid. */
+  /** Reads and parses the access rules. Rejects with RESOURCE_UNAVAILABLE or CONFIG_INVALID. */
   static async open(path: string, log: Logger): Promise<RulesFile> {
     const what = 'the access rules';
     const form = {

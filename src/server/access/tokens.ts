@@ -58,7 +58,7 @@ export class Tokens {
   }
 }
 
-/** Returns the text of the token file, or '' if none is configured. Rejects with CONFIG_INVALID if it is unusable. */
+/** Returns the text of the token file, or '' if none is configured. Rejects as `readOwnFile` does. */
 export async function readTokens(file: string | null): Promise<string> {
   return file === null ? '' : (await readOwnFile(file, 'the access tokens')).text;
 }

@@ -3,6 +3,7 @@
  * replaced or deleted at any time (logrotate with `create`). While the disk is slow or full, lines are buffered up to a
  * limit. Further lines are dropped and counted, and the node keeps running.
  */
+import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
@@ -12,6 +13,8 @@ import type { Logger } from '../contract/logger.ts';
 
 const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
+/** Without O_NONBLOCK, opening a named pipe would block a thread of Node.js until the pipe has a reader. */
+const APPEND = constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | constants.O_NONBLOCK;
 
 /** The maximum total size of lines that wait to be written. An empty buffer accepts one line of any size. */
 export const WAITING_BYTES_MAX = 4 * 1_024 * 1_024;
@@ -49,7 +52,7 @@ export class AuditFile {
     this.#options = options;
   }
 
-  /** Rejects with CONFIG_INVALID if the file cannot be written. */
+  /** Rejects with RESOURCE_UNAVAILABLE if the file cannot be written. */
   static async open(path: string, options: AuditFileOptions): Promise<AuditFile> {
     const file = new AuditFile(path, options);
     try {
@@ -58,7 +61,7 @@ export class AuditFile {
     } catch (cause) {
       const hint = 'the folder must exist, and this user must be allowed to write there';
       const message = `the audit trail cannot be written: ${reasonOf(cause)}`;
-      throw new QuorateError('CONFIG_INVALID', message, { cause, details: { hint } });
+      throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
     }
     return file;
   }
@@ -113,12 +116,13 @@ export class AuditFile {
 
   /** Opens the file and appends all buffered lines, including those that were added while it was being opened. */
   async #append(): Promise<void> {
-    await using file = await open(this.#path, 'a', OWNER_ONLY);
+    await using file = await open(this.#path, APPEND, OWNER_ONLY);
     const found = await file.stat();
     // Refuse devices such as /dev/null: the chmod below would change their permissions for all programs.
     if (!found.isFile()) throw new Error(`${this.#path} is not a regular file`);
     const { mode, size } = found;
-    if ((mode & OTHERS) !== 0) await file.chmod(OWNER_ONLY);
+    // Only the owner can change the mode. A file of another user keeps the mode that its owner has chosen.
+    if ((mode & OTHERS) !== 0 && found.uid === process.geteuid?.()) await file.chmod(OWNER_ONLY);
     if (size === 0) this.#isCut = false;
     const lines = this.#isCut ? [Buffer.from('\n'), ...this.#lines] : this.#lines;
     const bytes = Buffer.concat(lines);

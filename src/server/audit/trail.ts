@@ -8,7 +8,7 @@ import { RefusalLimit } from './refusal-limit.ts';
 
 /**
  * Opens the audit trail. Records go to `auditFile`, or to `log` if no file is set. Write errors of the file are also
- * reported to `log`. Rejects with CONFIG_INVALID if the file cannot be written.
+ * reported to `log`. Rejects with RESOURCE_UNAVAILABLE if the file cannot be written.
  */
 export async function openAuditTrail(
   { id, auditFile = null }: Pick<NodeSettings, 'id' | 'auditFile'>,

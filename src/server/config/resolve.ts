@@ -7,6 +7,7 @@ import { QuorateError } from '../../wire/errors.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
 import { GivenSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, Source } from './sources.ts';
+import { textOfFile } from './file-text.ts';
 import { sharesOf } from './memory-shares.ts';
 import * as memory from './memory.ts';
 import * as table from './table.ts';
@@ -77,20 +78,36 @@ export function explainSettings(input: SettingsInput): readonly EffectiveSetting
   return table.SETTINGS.map((row) => given.effective(row));
 }
 
+/**
+ * Reads the configuration file. Rejects with RESOURCE_UNAVAILABLE if it is unreadable, empty or cut off, because another
+ * program may still be writing it. Rejects with CONFIG_INVALID for other syntax errors.
+ */
 export async function readSettingsFile(path: string): Promise<SettingsFile> {
-  const text = await readFile(path, 'utf8').catch((cause: unknown) => {
+  const text = await readFile(path).then(textOfFile, (cause: unknown) => {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('CONFIG_INVALID', `the configuration file cannot be read: ${why}`, { cause });
+    throw new QuorateError('RESOURCE_UNAVAILABLE', `the configuration file cannot be read: ${why}`, {
+      cause,
+    });
   });
   try {
     return { path, content: JSON.parse(text) };
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new QuorateError('CONFIG_INVALID', `${path}${lineOf(text, why)} is not JSON: ${why}`, {
+    const message = `${path}${lineOf(text, why)} is not JSON: ${why}`;
+    if (isCutOff(text)) {
+      const hint = 'the file is empty, or ends before its last "}"';
+      throw new QuorateError('RESOURCE_UNAVAILABLE', message, { cause, details: { hint } });
+    }
+    throw new QuorateError('CONFIG_INVALID', message, {
       cause,
       details: { hint: 'no comma after the last entry; a comment is a key that begins with "//"' },
     });
   }
+}
+
+/** Returns true if a JSON text is empty, or opens more objects than it closes. */
+function isCutOff(text: string): boolean {
+  return text.trim() === '' || text.split('{').length > text.split('}').length;
 }
 
 /**

@@ -78,7 +78,8 @@ export class GivenSettings {
   #addVariables(env: Readonly<Record<string, string | undefined>>): void {
     for (const { key } of SETTINGS) {
       const variable = variableOf(key);
-      const raw = env[variable];
+      // A value from a file of variables or from a Kubernetes secret often ends with a line break.
+      const raw = env[variable]?.replace(/[\r\n]+$/u, '');
       if (raw !== undefined && raw !== '') {
         this.#given.set(key, { raw, source: { from: 'variable', name: variable } });
       }

@@ -20,7 +20,8 @@ export interface StartOptions {
  *
  * Rejects with ADDRESS_IN_USE, DATA_LOCKED, DATA_DIR_UNUSABLE, WRONG_NODE, WRONG_CLUSTER, FORMAT_UNSUPPORTED or
  * CORRUPT. Rejects with CONFIG_INVALID if the configured peers differ from the cluster's founding members, or if a
- * certificate, the access rules or the audit file cannot be used. After a rejection nothing is left open.
+ * certificate, the access tokens or the access rules are wrong. Rejects with RESOURCE_UNAVAILABLE if an address, a host
+ * name or a file is not usable yet; call it again later. After a rejection nothing is left open.
  *
  * If the disk has too little free space, this function resolves and the node waits for space. Errors in the rest of the
  * start are then reported through the node's `failed` promise.

@@ -48,7 +48,11 @@ export class DescriptorWatch {
 
   get figures(): DescriptorFigures {
     const { webSocketsMax, overLimit } = this.#parts.port.stats();
-    return { openFilesMax: this.#openFilesMax, connectionsMax: webSocketsMax, connectionsOverLimit: overLimit };
+    return {
+      openFilesMax: this.#openFilesMax,
+      connectionsMax: webSocketsMax,
+      connectionsOverLimit: overLimit,
+    };
   }
 
   start(): void {

@@ -17,7 +17,8 @@ export function bindError(address: Endpoint, cause: Error): QuorateError {
         details: { hint: 'use a port above 1023' },
       });
     default:
-      return new QuorateError('CONFIG_INVALID', `cannot listen on ${where}: ${cause.message}`, {
+      // At boot, the address or the name service may come up after the node.
+      return new QuorateError('RESOURCE_UNAVAILABLE', `cannot listen on ${where}: ${cause.message}`, {
         cause,
         details: { hint: 'use an address that this machine has' },
       });

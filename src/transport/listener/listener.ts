@@ -34,7 +34,7 @@ const CLOSE_BOUND_MS = 1_000;
  * long enough for a TLS handshake while about a hundred other handshakes are in progress.
  */
 const SURE_MS = 1_000;
-/** Opens a port. Rejects with ADDRESS_IN_USE, or with CONFIG_INVALID if this process cannot listen on the address. */
+/** Opens a port. Rejects with ADDRESS_IN_USE, RESOURCE_UNAVAILABLE or CONFIG_INVALID (bind-error.ts). */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const listener = new Listener(options);
   await listener.open();

@@ -14,6 +14,7 @@ import { socketLimits, zeroMask } from './socket-options.ts';
 const { lookup } = new NameLookups({
   lookup: (host, options, answer) => dns.lookup(host, options, answer),
   now: () => systemClock.now(),
+  soon: (task) => queueMicrotask(task),
 });
 
 export const dialWebSocket: DialPeer = (address, frameBytesMax) => dial('ws', address, frameBytesMax, {});

@@ -13,7 +13,7 @@ export interface HostAddress {
   readonly family: number;
 }
 
-interface LookupOptions {
+export interface LookupOptions {
   readonly family?: number | 'IPv4' | 'IPv6' | undefined;
   readonly hints?: number | undefined;
   readonly all?: boolean | undefined;
@@ -26,6 +26,8 @@ export interface NameService {
   lookup(host: string, options: LookupOptions & { readonly all: true }, answer: Answer): void;
   /** A monotonic clock, in milliseconds. */
   now(): number;
+  /** `queueMicrotask`. */
+  soon(task: () => void): void;
 }
 
 interface Name {
@@ -66,7 +68,7 @@ export class NameLookups {
     const { addresses, running } = name;
     const isUnanswered = name.hasTimedOut || this.#service.now() - running.since >= SLOW_MS;
     // Answer asynchronously, as `dns.lookup` does.
-    if (isUnanswered && addresses.length > 0) queueMicrotask(() => answer(null, addresses));
+    if (isUnanswered && addresses.length > 0) this.#service.soon(() => answer(null, addresses));
     else running.waiting.push(answer);
     if (!isRunning) this.#begin(host, options, name);
   };

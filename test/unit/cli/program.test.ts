@@ -128,9 +128,14 @@ describe('usage errors exit with 2, and standard error contains the mistake and 
 });
 
 describe('settings of a node', () => {
+  test('a missing configuration file ends the start with 1, after which a supervisor tries again', async () => {
+    const { code, out, err } = await quorate('start --config /nowhere.json');
+    expect(err).toMatch(/^error\[RESOURCE_UNAVAILABLE\]: the configuration file cannot be read/);
+    expect({ code, out }).toEqual({ code: 1, out: '' });
+  });
+
   test.each([
     ['start', 'id is not set'],
-    ['start --config /nowhere.json', 'the configuration file cannot be read'],
     ['start --id n1 --data d --cluster c --peers n2=127.0.0.1:7401', 'peers does not name this node'],
     ['start --id n1 --data d --cluster c --peers n1=0.0.0.0:7401', 'other machines can reach'],
     ['config print --heartbeat-ms 5', 'heartbeatMs is "5" (from --heartbeat-ms)'],

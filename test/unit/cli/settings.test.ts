@@ -357,7 +357,7 @@ test('a configuration file that cannot be read or is not a JSON object is refuse
   const folder = await mkdtemp(path.join(tmpdir(), 'quorate-settings-'));
   try {
     const file = path.join(folder, 'n1.json');
-    await expect(readSettingsFile(file)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+    await expect(readSettingsFile(file)).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
     await writeFile(file, '{\n  "id": "n1",\n}\n');
     await expect(readSettingsFile(file)).rejects.toMatchObject({
       message: expect.stringContaining(`${file}:3 is not JSON: `),

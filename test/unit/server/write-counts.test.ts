@@ -89,6 +89,17 @@ test('on a slow disk, the write counts of peers are saved one save at a time, ea
   expect(n1.saved).toEqual([{ n2: 20 }, { n2: 22 }]);
 });
 
+test('a save that finds no free file descriptor is repeated later', async () => {
+  const n1 = new CountingNode(1);
+  n1.stores = Promise.reject(Object.assign(new Error('too many open files'), { code: 'EMFILE' }));
+  n1.hears({ type: 'durableWrites', writes: 20 });
+  n1.clock.advance(10_000);
+  await turn();
+  n1.stores = Promise.resolve();
+  n1.clock.advance(10_000);
+  expect(n1.saved).toEqual([{ n2: 20 }, { n2: 20 }]);
+});
+
 test('votes of a peer are ignored while it reports fewer durable writes than this node has stored for it', () => {
   const n1 = new CountingNode(1, { n2: 20 });
   expect(n1.hears({ type: 'durableWrites', writes: 19 }, VOTE)).not.toContain(VOTE);

@@ -135,8 +135,8 @@ test('listening on a port that is in use fails with ADDRESS_IN_USE, the address 
   });
 });
 
-test('an address of another machine is refused with CONFIG_INVALID', async () => {
-  await expect(open({ host: '192.0.2.1' })).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+test('an address of another machine is refused with RESOURCE_UNAVAILABLE', async () => {
+  await expect(open({ host: '192.0.2.1' })).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });
 
 test.each<[string, Try, number]>([

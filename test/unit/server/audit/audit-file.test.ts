@@ -102,5 +102,5 @@ test.each([
   ['in a folder that does not exist', (place: string) => path.join(place, 'none', 'audit.log')],
   ['that is a device', () => '/dev/null'],
 ])('a file %s is refused at the start', async (_case, fileIn) => {
-  await expect(openAt(fileIn(folder))).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+  await expect(openAt(fileIn(folder))).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });

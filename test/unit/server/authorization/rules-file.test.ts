@@ -17,9 +17,10 @@ async function fileWith(text: string): Promise<string> {
 }
 
 test('an invalid or missing file is refused at the start', async () => {
-  const file = await fileWith('cert:app everything');
-  for (const each of [file, `${file}.missing`])
-    await expect(RulesFile.open(each, SILENT)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+  const file = await fileWith('cert:app everything\n');
+  await expect(RulesFile.open(file, SILENT)).rejects.toMatchObject({ code: 'CONFIG_INVALID' });
+  const missing = RulesFile.open(`${file}.missing`, SILENT);
+  await expect(missing).rejects.toMatchObject({ code: 'RESOURCE_UNAVAILABLE' });
 });
 
 test('the last rules stay in force when their file is deleted, and the reason is reported', async () => {
