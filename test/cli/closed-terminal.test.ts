@@ -9,6 +9,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
+import { initWhile } from '../../scripts/harness/status.mjs';
 import { freeAddresses } from '../../scripts/support/free-ports.mjs';
 import { waitFor } from '../../scripts/support/wait-for.mjs';
 
@@ -26,9 +27,10 @@ test('a node whose terminal closes stops gracefully, without an abort at the end
   const line = `${process.execPath} ${MAIN} ${node} & ${passesOn}; echo $? > ${ending}`;
   const terminal = spawn('script', ['--quiet', '--command', line, '/dev/null']);
   try {
-    await new Promise<void>((resolve) => {
+    const ready = new Promise<void>((resolve) => {
       terminal.stdout.on('data', (said: Buffer) => said.includes('"event":"ready"') && resolve());
     });
+    await initWhile({ client }, ready);
     terminal.kill('SIGKILL');
     const code = await waitFor(
       'the end',
