@@ -7,6 +7,7 @@
  */
 import { invariant, unreachable } from './contract/assert.ts';
 import { ALL_IN_MEMORY, type StateMemory } from './rows/cold-blocks.ts';
+import { IdMap } from './tables/id-map.ts';
 import { keyText } from './tables/key-text.ts';
 import { NO_LEASE } from './contract/lease-operation.ts';
 import { machineOf } from './machine.ts';
@@ -26,7 +27,7 @@ export class StateRestorer {
    * Leases that no longer exist, but that old records in the snapshot refer to. They are recreated temporarily so that
    * history can be replayed, and `finish` removes them again.
    */
-  readonly #endedLeases = new Set<bigint>();
+  readonly #endedLeases = new IdMap<bigint, true>();
 
   /** `sessionLimits` must be the limits of the state machine from which the snapshot was taken. */
   constructor(sessionLimits: SessionLimits = SESSION_LIMITS, memory: StateMemory = ALL_IN_MEMORY) {
@@ -91,7 +92,7 @@ export class StateRestorer {
     const { leases } = this.#state.tables;
     if (id === NO_LEASE || leases.find(id) !== null) return;
     leases.grant({ id, ttlMs: 0, deadlineMs: 0, isInherited: false }, 'node');
-    this.#endedLeases.add(id);
+    this.#endedLeases.set(id, true);
   }
 
   /** Aborts the restore and frees the values stored on disk. Call this instead of `finish`. */
@@ -109,7 +110,7 @@ export class StateRestorer {
     // backup.
     const isWithoutPast = this.#revision === EMPTY_STORE && scalars.floor >= scalars.revision;
     invariant(isWithoutPast || scalars.revision === this.#revision, 'history goes on to the present');
-    for (const id of this.#endedLeases) leases.remove(id);
+    for (const [id] of this.#endedLeases) leases.remove(id);
     if (scalars.floor > history.floor) history.compact(scalars.floor);
     this.#state.restore(scalars);
     return machineOf(this.#state);

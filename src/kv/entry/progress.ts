@@ -20,6 +20,10 @@ const OWN_REQUEST: RequestHead = { caller: 'node' };
  * bits store the entry's index.
  */
 const ORDINAL_BITS = 20n;
+/** Marks an id that replaces a generated id which was taken. Such an id is never 0. */
+const SPARE_IDS = 1n << 62n;
+/** The multiplier of Knuth's generator MMIX. With any odd increment, the generator visits every 62-bit number. */
+const MULTIPLIER = 6_364_136_223_846_793_005n;
 
 /** The part of the state that an operation needs: the apply progress and the given tables. */
 export type StateWith<Tables> = Progress & { readonly tables: Tables };
@@ -128,11 +132,13 @@ export class Progress {
 
   /**
    * Generates a lease or session id from the entry's index and the operation's position in the entry. If that id is
-   * taken (clients may choose their own ids), returns the next free id.
+   * taken (clients may choose their own ids), draws others from a sequence that depends on the entry's timestamp. If it
+   * tried the following ids instead, a client could take a long run of them, and every grant would walk that run.
    */
   madeId(isTaken: (id: bigint) => boolean): bigint {
     let id = this.#origin.idOffset + (BigInt(this.#appliedIndex) << ORDINAL_BITS) + BigInt(this.#ordinal);
-    while (isTaken(id)) id += 1n;
+    while (isTaken(id))
+      id = SPARE_IDS | BigInt.asUintN(62, (id + 2n * BigInt(this.#clusterTimeMs)) * MULTIPLIER + 1n);
     return id;
   }
 

@@ -7,6 +7,7 @@ import { CallerShares, type Share } from '../tables/caller-shares.ts';
 import type { Caller } from '../contract/caller.ts';
 import { type Capturable, CapturedRows } from '../tables/captured-rows.ts';
 import { Deadlines } from '../tables/deadlines.ts';
+import { IdMap } from '../tables/id-map.ts';
 import { NO_LEASE } from '../contract/lease-operation.ts';
 import type { Lanes } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
@@ -38,7 +39,7 @@ interface Row extends Lease, Capturable {
 
 export class LeaseTable {
   readonly digest = new SetDigest();
-  readonly #rows = new Map<bigint, Row>();
+  readonly #rows = new IdMap<bigint, Row>();
   readonly captured: CapturedRows<Row, TableRows['leases']> = new CapturedRows(this.#rows, rowsOf);
   readonly #order = new OrderedIds();
   readonly shares = new CallerShares(LEASES_MAX);

@@ -19,6 +19,7 @@ import { type Capturable, CapturedRows } from '../tables/captured-rows.ts';
 import { Deadlines } from '../tables/deadlines.ts';
 import { detachedReply } from './detached-reply.ts';
 import { EmptiedMaps } from '../tables/emptied-maps.ts';
+import { IdMap } from '../tables/id-map.ts';
 import { NO_LEASE } from '../contract/lease-operation.ts';
 import type { KvRecord, Reply } from '../contract/operation.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
@@ -95,11 +96,11 @@ const EMPTY_RECORD_BYTES = bytesOf({
 
 export class SessionTable {
   readonly #digest = new SessionDigest();
-  readonly #rows = new Map<bigint, Row>();
+  readonly #rows = new IdMap<bigint, Row>();
   readonly captured: CapturedRows<Row, TableRows['sessions']> = new CapturedRows(this.#rows, rowsOf);
   readonly shares: CallerShares;
   /** Sessions by their public number. `#rows` has the same sessions by their secret id. */
-  readonly #numbered = new Map<bigint, Row>();
+  readonly #numbered = new IdMap<bigint, Row>();
   readonly #order = new OrderedIds();
   readonly #deadlines = new Deadlines();
   readonly #emptied = new EmptiedMaps();

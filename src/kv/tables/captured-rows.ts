@@ -21,15 +21,19 @@ export interface Capturable {
   capture: number;
 }
 
+interface Table<Row> {
+  values(): Iterable<Row>;
+}
+
 export class CapturedRows<Row extends Capturable, Told> {
-  readonly #table: ReadonlyMap<bigint, Row>;
+  readonly #table: Table<Row>;
   readonly #told: (row: Row) => readonly Told[];
   #capture = 0;
   #isOpen = false;
   #aside: (readonly Told[])[] = [];
 
   /** `told` converts a table row into its snapshot rows. */
-  constructor(table: ReadonlyMap<bigint, Row>, told: (row: Row) => readonly Told[]) {
+  constructor(table: Table<Row>, told: (row: Row) => readonly Told[]) {
     this.#table = table;
     this.#told = told;
   }

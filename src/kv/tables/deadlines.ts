@@ -4,6 +4,7 @@
  * costs only one push. The heap is rebuilt when over half of its entries are stale.
  */
 import { invariant } from '../contract/assert.ts';
+import { IdMap } from './id-map.ts';
 
 interface Entry {
   readonly deadlineMs: number;
@@ -15,7 +16,7 @@ const SWEPT_AT_LEAST = 64;
 export class Deadlines {
   /** A binary min-heap: the entry at index i sorts no later than its children at 2i + 1 and 2i + 2. */
   #heap: Entry[] = [];
-  readonly #deadlineOf = new Map<bigint, number>();
+  readonly #deadlineOf = new IdMap<bigint, number>();
 
   get size(): number {
     return this.#deadlineOf.size;
@@ -46,7 +47,7 @@ export class Deadlines {
    * Returns the ids whose deadline has passed, earliest first. Stops at the first id for which `takes` returns false.
    */
   due(timeMs: number, takes: (id: bigint) => boolean): bigint[] {
-    const found = new Map<bigint, Entry>();
+    const found = new IdMap<bigint, Entry>();
     for (;;) {
       const id = this.first();
       const entry = this.#heap[0];
@@ -58,7 +59,7 @@ export class Deadlines {
       this.#pop();
     }
     for (const entry of found.values()) this.#push(entry);
-    return [...found.keys()];
+    return Array.from(found, ([id]) => id);
   }
 
   #holds({ id, deadlineMs }: Entry): boolean {

@@ -12,6 +12,7 @@
  * If there is one map per client, most of the maps are idle. `emptied-maps.ts` limits the memory of idle maps.
  */
 import type { EmptiedMaps } from './emptied-maps.ts';
+import { IdMap } from './id-map.ts';
 
 const PLACES_MIN = 8;
 /** `EmptiedMaps` never shrinks a table below this number of slots (1 KiB). */
@@ -28,7 +29,7 @@ export class SequenceMap<T extends object> {
   #numbers = emptied(PLACES_MIN, FREE);
   #items = emptied<T | null>(PLACES_MIN, null);
   /** Overflow map for entries whose slot was taken by another key. Collisions cost time but never lose an entry. */
-  readonly #others = new Map<number, T>();
+  readonly #others = new IdMap<number, T>();
   #size = 0;
   /** The highest number of entries since the map was last empty. */
   #sizeMax = 0;
@@ -51,7 +52,7 @@ export class SequenceMap<T extends object> {
   get(number: number): T | undefined {
     const place = this.#placeOf(number);
     if (this.#numbers[place] === number) return this.#items[place] ?? undefined;
-    return this.#others.size === 0 ? undefined : this.#others.get(number);
+    return this.#others.get(number);
   }
 
   set(number: number, item: T): void {
@@ -98,7 +99,7 @@ export class SequenceMap<T extends object> {
   }
 
   /** Returns a copy of the entries, sorted by key. Later changes to the map do not affect the copy. */
-  entries(): [number, T][] {
+  entries(): (readonly [number, T])[] {
     const entries = [...this.#others];
     for (const [place, item] of this.#items.entries()) {
       if (item !== null) entries.push([this.#numbers[place] ?? FREE, item]);

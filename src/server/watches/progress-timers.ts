@@ -8,6 +8,7 @@
  * Suppose that watch b has a progress interval of 5,000 ms and was sent a change at 700. At 1,000 it gets no progress
  * message, and is rescheduled to 5,700.
  */
+import { IdMap } from '../../kv/tables/id-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Watch } from './watch.ts';
 
@@ -20,7 +21,7 @@ const STEP_MS = 100;
 const LOOKS_PER_TURN = 1_000;
 
 export class ProgressTimers {
-  readonly #due = new Map<Millis, Set<Watch>>();
+  readonly #due = new IdMap<Millis, Set<Watch>>();
   readonly #dueAt = new Map<Watch, Millis>();
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
 

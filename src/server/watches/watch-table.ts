@@ -1,10 +1,11 @@
+import { IdMap } from '../../kv/tables/id-map.ts';
 import type { RequestId } from '../../wire/messages/client-protocol.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { Watch } from './watch.ts';
 
 /** All watches, indexed by connection and then by the request id that the client chose for the watch. */
 export class WatchTable {
-  readonly #watches = new Map<ConnectionId, Map<RequestId, Watch>>();
+  readonly #watches = new Map<ConnectionId, IdMap<RequestId, Watch>>();
   #count = 0;
 
   get count(): number {
@@ -20,7 +21,7 @@ export class WatchTable {
   }
 
   add(watch: Watch): void {
-    const others = this.#watches.get(watch.connection) ?? new Map<RequestId, Watch>();
+    const others = this.#watches.get(watch.connection) ?? new IdMap<RequestId, Watch>();
     this.#watches.set(watch.connection, others.set(watch.id, watch));
     this.#count += 1;
   }

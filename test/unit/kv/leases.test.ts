@@ -64,7 +64,7 @@ describe('a lease', () => {
     const store = new Leases();
     store.at(0, { type: 'leaseGrant', id: 3n << 20n, ttlMs: 100 });
     expect(store.at(0, { type: 'leaseGrant', id: 0n, ttlMs: 100 })).toMatchObject({
-      lease: (3n << 20n) + 1n,
+      lease: (1n << 62n) | BigInt.asUintN(62, (3n << 20n) * 6_364_136_223_846_793_005n + 1n),
     });
     expect(store.at(0, { type: 'leaseGrant', id: 5n, ttlMs: 100 })).toMatchObject({
       failure: { code: 'LEASE_EXISTS', lease: 5n },
