@@ -72,6 +72,11 @@ test('access rules apply to all callers, also after a change and on open connect
   expect(await codeOf(app.lock('hourly', { timeoutMs: 20_000 }))).toBe('PERMISSION_DENIED');
   expect(await codeOf(stranger.get('app/x'))).toBe('PERMISSION_DENIED');
 
+  // A caller that may write no key gets no lease and no session. The error of a write still names the key.
+  await using backup = await as('backup');
+  expect(await codeOf(backup.leases.grant({ ttlMs: 60_000 }))).toBe('PERMISSION_DENIED');
+  await expect(backup.put('app/x', '2')).rejects.toThrow('to write app/x');
+
   // A lease of another caller appears not to exist, although its id can be guessed.
   const lease = await ops.leases.grant({ ttlMs: 60_000 });
   expect(await codeOf(app.leases.revoke(lease.id))).toBe('LEASE_NOT_FOUND');

@@ -8,7 +8,8 @@
  *   increment                         write and read: it returns the sum
  *   write with a fencing token        also read on the keys of the lock
  *   fencing a prefix, compacting      the right `all`: these operations affect every caller
- *   leases and sessions               none here. The state machine checks who owns them
+ *   a new lease or session            the right to write any one key: they take memory, and serve only writes
+ *   existing leases and sessions      none here. The state machine checks who owns them
  */
 import { unreachable } from '../../kv/contract/assert.ts';
 import type { Fence } from '../../kv/contract/fence-operation.ts';
@@ -28,10 +29,11 @@ import { prefixRange } from '../../wire/keys/ranges.ts';
 
 export type Need =
   | { readonly right: 'read' | 'write'; readonly keys: TextRange }
-  | { readonly right: 'observe' | 'snapshot' | 'all' };
+  | { readonly right: 'someWrite' | 'observe' | 'snapshot' | 'all' };
 
 const ALL: readonly Need[] = [{ right: 'all' }];
 const OBSERVE: readonly Need[] = [{ right: 'observe' }];
+const SOME_WRITE: readonly Need[] = [{ right: 'someWrite' }];
 const NOTHING: readonly Need[] = [];
 
 export function needsOf(operation: Operation): readonly Need[] {
@@ -47,9 +49,10 @@ export function needsOf(operation: Operation): readonly Need[] {
     case 'fenceRemove':
       return ALL;
     case 'leaseGrant':
+    case 'sessionOpen':
+      return SOME_WRITE;
     case 'leaseRenew':
     case 'leaseRevoke':
-    case 'sessionOpen':
     case 'sessionRenew':
     case 'sessionClose':
     case 'resolve':

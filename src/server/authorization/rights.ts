@@ -45,6 +45,8 @@ export class Rights {
         return this.#readable.contains(need.keys);
       case 'write':
         return this.#writable.contains(need.keys);
+      case 'someWrite':
+        return this.#rights.has('write');
       case 'observe':
       case 'snapshot':
       case 'all':
@@ -63,6 +65,7 @@ function textOf(need: Need): string {
 }
 
 const DUTIES = {
+  someWrite: 'have leases or sessions (right: write, for any key)',
   observe: 'observe the cluster (right: observe)',
   snapshot: 'save snapshots (right: snapshot)',
   all: 'administer the cluster (right: all)',

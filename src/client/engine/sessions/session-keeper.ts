@@ -3,7 +3,7 @@
  *
  *   none    ──► opening   a write needs a session
  *   opening ──► open      the cluster has opened the session
- *   opening ──► refused   this client identity has too many sessions; writes are sent without one
+ *   opening ──► refused   this client identity has too many sessions or may have none; writes are sent without one
  *   opening ──► none      the request failed; the next write tries again
  *   refused ──► opening   a write arrives after `SESSION_AGAIN_MS`
  *   open    ──► none      a node reports that the session no longer exists
@@ -177,16 +177,13 @@ export class SessionKeeper {
       now,
       (settlement) => {
         const reply = replyIn(settlement);
+        const refused = refusalIn(settlement);
         this.#state = { kind: 'none' };
         if (reply?.type === 'sessionOpen') {
           this.#state = { kind: 'open', sequences: new Sequences(reply.session) };
           this.#renewAt = now + this.#renewMs;
-        } else if (reply?.type === 'failure') {
-          this.#state = {
-            kind: 'refused',
-            refusal: fromFailure(reply.failure),
-            againAt: now + SESSION_AGAIN_MS,
-          };
+        } else if (refused !== null) {
+          this.#state = { kind: 'refused', refusal: refused, againAt: now + SESSION_AGAIN_MS };
         } else if (settlement.ok) {
           this.#requests.refused(new QuorateError('FRAME_INVALID', 'the answer is not that to sessionOpen'));
         } else if (!this.#retry || !settlement.error.retryable) {
@@ -196,6 +193,16 @@ export class SessionKeeper {
     );
     this.#state = { kind: 'opening', request, refusal };
   }
+}
+
+/**
+ * Returns why the cluster refused a session, or null. A client that may write no key gets no session. Its writes are
+ * sent all the same, so that each error and the audit trail name the key.
+ */
+function refusalIn(settlement: Settlement): QuorateError | null {
+  if (!settlement.ok) return settlement.error.code === 'PERMISSION_DENIED' ? settlement.error : null;
+  const reply = replyIn(settlement);
+  return reply?.type === 'failure' ? fromFailure(reply.failure) : null;
 }
 
 function replyIn(settlement: Settlement): Reply | null {
