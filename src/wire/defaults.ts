@@ -8,6 +8,9 @@ const MIB = 1024 * KIB;
 /** The client port that is used if an address has none, as in `quorate://host`. */
 export const DEFAULT_CLIENT_PORT = 7400;
 
+/** The highest value of the setting `keyBytesMax`. No store has a longer key. */
+export const LONGEST_KEY_BYTES = 4_096;
+
 export const DEFAULT_LIMITS = {
   /** Maximum size of a key, in bytes; 16 to 4,096. Every node keeps all keys in memory. */
   keyBytesMax: 4 * KIB,

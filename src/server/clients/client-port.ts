@@ -14,6 +14,7 @@ import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import type { BulkPauses } from './bulk-pauses.ts';
 import type { ClientMemory, Held } from './client-memory.ts';
 import { FrameIntake, type FrameSource } from './frame-intake.ts';
+import { becauseOfBug } from '../contract/client-failure.ts';
 import { groupByBytes } from '../contract/group-by-bytes.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { ConnectionId, LoopEvent } from '../contract/loop-io.ts';
@@ -262,7 +263,7 @@ export class ClientPort {
     let sent = 0;
     for (const messages of groupByBytes(outbox, messageBytes, FRAME_BYTES)) {
       if (socket.bufferedAmount > bufferedBytesMax) break;
-      socket.send(encodeServerMessages(messages), () => this.#drained(connection, client));
+      socket.send(frameOf(messages), () => this.#drained(connection, client));
       sent += messages.length;
     }
     outbox.splice(0, sent);
@@ -302,6 +303,29 @@ export class ClientPort {
       client.socket.resume();
       client.socket.close(CLOSE_GOING_AWAY);
     }
+  }
+}
+
+/** Encodes messages. An answer that cannot be encoded is replaced by a failure of its request. */
+function frameOf(messages: readonly ServerMessage[]): Uint8Array {
+  try {
+    return encodeServerMessages(messages);
+  } catch {
+    return encodeServerMessages(messages.map(encodable));
+  }
+}
+
+function encodable(answer: ServerMessage): ServerMessage {
+  if (answer.type !== 'answer' && answer.type !== 'written') return answer;
+  try {
+    encodeServerMessages([answer]);
+    return answer;
+  } catch (error) {
+    const [code, message, outcome] = becauseOfBug(
+      error,
+      answer.type === 'answer' ? 'not-applied' : 'unknown',
+    );
+    return { type: 'failed', id: answer.id, code, message, outcome, details: {} };
   }
 }
 

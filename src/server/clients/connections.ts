@@ -7,7 +7,12 @@ import type { AnyQueryResult, Failure, Reply } from '../../kv/contract/operation
 import type { TextRange } from '../../kv/tables/key-text.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis, Term } from '../../raft/contract/types.ts';
-import type { ClientMessage, ReadLevel, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import type {
+  ClientMessage,
+  ReadLevel,
+  ReceivedMessage,
+  ServerMessage,
+} from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { nameOfOperation } from '../../wire/operations/acknowledged-operation.ts';
@@ -16,7 +21,7 @@ import type { AccessRules } from '../authorization/access-rules.ts';
 import { needsOfQuery, needsOfWatch } from '../authorization/needs.ts';
 import type { Denial, Rights } from '../authorization/rights.ts';
 import { Admission } from './admission.ts';
-import { clientFailure, type Why } from '../contract/client-failure.ts';
+import { becauseOfBug, clientFailure, type Why } from '../contract/client-failure.ts';
 import { answerHello } from './greeting.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { MemberDirectory } from './member-directory.ts';
@@ -172,7 +177,7 @@ export class ClientConnections {
   #denialOf(connection: ConnectionId, keys: TextRange): Refusal | null {
     const client = this.#clients.get(connection);
     if (client === undefined) return null;
-    const denial = this.#rightsOf(client.caller)?.refusalOf(needsOfWatch(keys)) ?? null;
+    const denial = this.#checked(() => this.#rightsOf(client.caller)?.refusalOf(needsOfWatch(keys)) ?? null);
     if (denial !== null) this.#audit?.refused(client, 'watch', denial);
     return denial;
   }
@@ -199,7 +204,7 @@ export class ClientConnections {
 
   receive(
     connection: ConnectionId,
-    messages: readonly ClientMessage[],
+    messages: readonly ReceivedMessage[],
     leaderless: string | null,
     now: Millis,
   ): void {
@@ -223,6 +228,10 @@ export class ClientConnections {
           break;
         case 'read':
           this.#read(client, message, leaderless, now);
+          break;
+        case 'invalid':
+          if (!this.#isFree(connection, message.id)) return;
+          this.#send(connection, message.id, message.code, message.message, 'not-applied');
           break;
         case 'cancel':
           if (!this.watches.cancel(connection, message.id)) this.#requests.cancel(connection, message.id);
@@ -266,7 +275,7 @@ export class ClientConnections {
     const full = this.#admission.refusalOfWrite(sender, message.operation);
     if (full !== null) return this.#send(connection, message.id, 'OVERLOADED', full, 'not-applied');
     const rights = this.#rightsOf(sender.caller);
-    const refusal = checkRequest(message, this.#limits, rights);
+    const refusal = this.#checked(() => checkRequest(message, this.#limits, rights));
     if (refusal !== null)
       return this.#refuse(sender, message.id, nameOfOperation(message.operation), refusal);
     if (leaderless !== null)
@@ -287,13 +296,32 @@ export class ClientConnections {
     const request = readRequest(sender, message, now);
     const full = this.#admission.refusalOfRead(sender, request.bytes);
     if (full !== null) return this.#send(connection, message.id, 'OVERLOADED', full, 'not-applied');
-    const refusal = checkQuery(message.query, this.#limits, this.#rightsOf(sender.caller));
+    const refusal = this.#checked(() =>
+      checkQuery(message.query, this.#limits, this.#rightsOf(sender.caller)),
+    );
     if (refusal !== null) return this.#refuse(sender, message.id, message.query.type, refusal);
     if (leaderless !== null && isLinearizable(message.level)) {
       return this.#send(connection, message.id, 'NO_QUORUM', leaderless, 'not-applied');
     }
     this.#requests.add(request);
     this.#reads.admit(request, now);
+  }
+
+  /** Runs a check, which must change nothing. If the check throws, the request is refused. */
+  #checked(check: () => Refusal | null): Refusal | null {
+    try {
+      return check();
+    } catch (error) {
+      this.#ports.requestBug?.(error);
+      const [code, message] = becauseOfBug(error);
+      return { code, message };
+    }
+  }
+
+  /** Fails a read whose query has thrown an exception. */
+  readThrew(request: ReadRequest, error: unknown): void {
+    this.#ports.requestBug?.(error);
+    this.failed(request, ...becauseOfBug(error));
   }
 
   #refuse(sender: ConnectedClient, id: number, operation: string, refusal: Refusal): void {

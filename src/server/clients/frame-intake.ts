@@ -9,7 +9,7 @@
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 import type { Cancel } from '../../transport/index.ts';
 import { openClientFrame } from '../../wire/messages/client-codec.ts';
-import type { ClientMessage } from '../../wire/messages/client-protocol.ts';
+import type { ReceivedMessage } from '../../wire/messages/client-protocol.ts';
 import type { FrameLimits } from '../../wire/frames/frame.ts';
 import type { OpenFrame } from '../../wire/frames/open-frame.ts';
 import type { HostClock } from '../contract/host.ts';
@@ -43,7 +43,7 @@ const SMALL_BYTES = 4 * 1024;
 /** A connection as a source of frames. */
 export interface FrameSource {
   readonly caller: Caller;
-  receive(messages: readonly ClientMessage[]): void;
+  receive(messages: readonly ReceivedMessage[]): void;
   condemn(reason: string): void;
   /** Reports how many received bytes wait to be decoded. The socket must stay paused until this is called with 0. */
   waits(bytes: number): void;
@@ -51,7 +51,7 @@ export interface FrameSource {
 
 /** The frames of one connection that are not completely decoded, and their total size. */
 interface Backlog {
-  readonly frames: OpenFrame<ClientMessage>[];
+  readonly frames: OpenFrame<ReceivedMessage>[];
   bytes: number;
 }
 

@@ -10,6 +10,7 @@ import {
   DEFAULT_HISTORY,
   DEFAULT_LIMITS,
   KEYS_IN_READ_MAX,
+  LONGEST_KEY_BYTES,
 } from '../../wire/defaults.ts';
 import type { CallerWeights } from '../../kv/contract/caller.ts';
 import { callerWeights } from './caller-weights.ts';
@@ -157,7 +158,7 @@ export const ELECTION_TIMEOUT_MAX_MS: Setting<number> = {
 
 export const KEY_BYTES_MAX = limit(
   'keyBytesMax',
-  kinds.integer('bytes', 16, 4_096),
+  kinds.integer('bytes', 16, LONGEST_KEY_BYTES),
   'Size limit for a key. All keys stay in memory.',
 );
 

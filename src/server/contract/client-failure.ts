@@ -15,6 +15,12 @@ const RETRY_AFTER_MS: Partial<Record<ErrorCode, Millis>> = { OVERLOADED: 50, NO_
  */
 export type Why = readonly [code: ErrorCode, message: string, outcome: Outcome, more?: ErrorDetails];
 
+/** Describes the failure of a request whose checking, reading or answering has thrown an exception. */
+export function becauseOfBug(error: unknown, outcome: Outcome = 'not-applied'): Why {
+  const reason = error instanceof Error ? error.message : String(error);
+  return ['INTERNAL', `a bug in Quorate failed this request: ${reason}`, outcome];
+}
+
 /**
  * Builds the `failed` message for a client, with the current leader and a retry delay if they are known. `id` is the
  * failed request, or 0 if the error concerns the whole connection.

@@ -1,5 +1,6 @@
 /** Builds the error that a node reports to the program that started it, when the node stops because of a failure. */
 import { QuorateError } from '../../wire/errors.ts';
+import type { Logger } from './logger.ts';
 
 /** Returns the reason for a failure as a QuorateError. */
 export function asQuorateError(cause: unknown): QuorateError {
@@ -20,4 +21,14 @@ export function brokenInvariant(error: unknown): QuorateError {
 /** Returns true if a file could not be opened because the process (EMFILE) or the system (ENFILE) has too many open. */
 export function isOutOfDescriptors(error: unknown): boolean {
   return error instanceof Error && 'code' in error && (error.code === 'EMFILE' || error.code === 'ENFILE');
+}
+
+/** Returns a function that logs an exception which has failed a request. It skips repeats, which a client can cause. */
+export function logsBugsTo(logger: Logger): (error: unknown) => void {
+  let last = '';
+  return (error) => {
+    if (String(error) === last) return;
+    last = String(error);
+    logger.error({ code: 'INTERNAL', err: error }, 'a bug in Quorate failed a request; the node continues');
+  };
 }

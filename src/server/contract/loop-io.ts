@@ -6,7 +6,7 @@ import type { Explain } from '../../raft/contract/explain.ts';
 import type { Fetch, MembersInForce, Write } from '../../raft/contract/io.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex, MemberId, Millis, Position, Term, WriteSeq } from '../../raft/contract/types.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import type { ReceivedMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { PeerMessage, Resource } from '../../wire/messages/peer-protocol.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import type { KeyRanges } from '../authorization/key-ranges.ts';
@@ -33,7 +33,7 @@ export type LoopEvent =
   | {
       readonly type: 'clientMessages';
       readonly connection: ConnectionId;
-      readonly messages: readonly ClientMessage[];
+      readonly messages: readonly ReceivedMessage[];
     }
   | { readonly type: 'clientClosed'; readonly connection: ConnectionId }
   /** The client has fallen behind in reading its answers (`isSlow`), or has caught up. */
@@ -100,6 +100,8 @@ export interface LoopPorts {
   readonly digested: (at: Position, digest: string) => void;
   /** Adds a record to the audit trail. Missing if the node has no audit trail. */
   readonly audit?: ((record: AuditRecord) => void) | undefined;
+  /** Logs an exception that has failed one request, and has not stopped the node. */
+  readonly requestBug?: ((error: unknown) => void) | undefined;
   /** Logs the reason for a decision. Missing unless the log level is `debug` or `trace`. */
   readonly explain?: Explain | undefined;
 }

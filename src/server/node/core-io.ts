@@ -8,7 +8,10 @@ import type { SnapshotInstaller } from '../snapshots/installer.ts';
 import type { Restored } from '../snapshots/restore.ts';
 
 export interface CoreEffects
-  extends Omit<LoopPorts, 'persist' | 'fetch' | 'lacks' | 'applied' | 'members' | 'explain' | 'audit'> {
+  extends Omit<
+    LoopPorts,
+    'persist' | 'fetch' | 'lacks' | 'applied' | 'members' | 'explain' | 'audit' | 'requestBug'
+  > {
   members(change: MembersInForce): void;
   /**
    * Sends the queued messages. Called at the end of every event-loop turn, and after a message is queued outside a

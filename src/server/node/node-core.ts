@@ -16,7 +16,7 @@ import { BackgroundPace, HELPING, MAKING } from '../contract/background-pace.ts'
 import { coreTuning } from '../contract/core-tuning.ts';
 import type { RunningCore } from '../contract/core.ts';
 import { Deferred } from '../contract/deferred.ts';
-import { brokenInvariant } from '../contract/failures.ts';
+import { brokenInvariant, logsBugsTo } from '../contract/failures.ts';
 import { type HostClock, type LoopTap, type NodeHost, randomUint32 } from '../contract/host.ts';
 import { explainAt, type Logger } from '../contract/logger.ts';
 import type { LoopEvent, LoopPorts } from '../contract/loop-io.ts';
@@ -61,6 +61,7 @@ export class NodeCore implements RunningCore {
   readonly #effects: CoreEffects;
   readonly #tap: LoopTap | undefined;
   readonly #audit: LoopPorts['audit'];
+  readonly #requestBug: LoopPorts['requestBug'];
   readonly #explain: Explain | undefined;
   readonly #trace: Explain | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -79,6 +80,7 @@ export class NodeCore implements RunningCore {
     this.#tap = host.tap;
     const { audit } = host;
     this.#audit = audit === undefined ? undefined : (record) => audit.record(record);
+    this.#requestBug = logsBugsTo(logger);
     this.#explain = explainAt('debug', logger);
     this.#trace = explainAt('trace', logger);
     this.raft = Raft.restore(
@@ -276,6 +278,7 @@ export class NodeCore implements RunningCore {
       digested: this.#effects.digested,
       explain: this.#explain,
       audit: this.#audit,
+      requestBug: this.#requestBug,
     };
   }
 

@@ -37,14 +37,14 @@ export type CostOf<T> = (message: T, bytes: number) => number;
 
 export class OpenFrame<T> {
   readonly #frame: Uint8Array;
-  readonly #shape: Shape<T>;
+  readonly #shape: Pick<Shape<T>, 'read'>;
   readonly #costOf: CostOf<T>;
   readonly #reader: WireReader;
   #left: number;
 
   private constructor(
     frame: Uint8Array,
-    shape: Shape<T>,
+    shape: Pick<Shape<T>, 'read'>,
     costOf: CostOf<T>,
     reader: WireReader,
     count: number,
@@ -59,7 +59,7 @@ export class OpenFrame<T> {
   /** Opens a frame for incremental decoding. A large frame is first checked against the limits in one quick pass. */
   static open<T>(
     frame: Uint8Array,
-    shape: Shape<T>,
+    shape: Pick<Shape<T>, 'read'>,
     limits: FrameLimits,
     costOf: CostOf<T>,
   ): Result<OpenFrame<T>> {

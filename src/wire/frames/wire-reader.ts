@@ -46,6 +46,18 @@ export class WireReader {
     return this.#elements;
   }
 
+  /** The number of lists that were entered and not left yet. */
+  get depth(): number {
+    return this.#depth;
+  }
+
+  /** Returns to an earlier position. The arguments are the values that the getters had there. */
+  rewind(at: number, elements: number, depth: number): void {
+    this.#at = at;
+    this.#elements = elements;
+    this.#depth = depth;
+  }
+
   end(): void {
     if (this.#at < this.#bytes.length) throw new Flaw('unexpected bytes after the frame');
   }
@@ -59,9 +71,9 @@ export class WireReader {
    * Returns the first element of the next list without consuming it; null if the next value is not a non-empty list.
    */
   first(): Wire {
-    const [at, elements, depth] = [this.#at, this.#elements, this.#depth];
+    const { at, elements, depth } = this;
     const first = this.enter() > 0 ? this.read() : null;
-    [this.#at, this.#elements, this.#depth] = [at, elements, depth];
+    this.rewind(at, elements, depth);
     return first;
   }
 
@@ -103,6 +115,8 @@ export class WireReader {
       return this.leave();
     }
     const type = this.#bytes[this.#at] ?? 0;
+    // Skip any float, so that a number out of range is an error of its message and not of the frame.
+    if (type === 0xca || type === 0xcb) return void this.#take(type === 0xca ? 5 : 9);
     if (type < 0xc4 || type > 0xc6) {
       this.read();
       return;

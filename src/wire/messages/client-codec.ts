@@ -6,7 +6,9 @@ import type {
   AnyQuery,
   ClientLimits,
   ClientMessage,
+  InvalidRequest,
   ReadLevel,
+  ReceivedMessage,
   ServerMessage,
   Topology,
   TopologyMember,
@@ -14,6 +16,7 @@ import type {
   WatchFilter,
 } from './client-protocol.ts';
 import { CLIENT_FRAME_ELEMENTS_MAX } from '../defaults.ts';
+import { QuorateError } from '../errors.ts';
 import { kindOf } from '../operations/acknowledged-operation.ts';
 import { KIND } from '../operations/operation-kinds.ts';
 import { isRenewal } from '../operations/write-priority.ts';
@@ -34,6 +37,7 @@ import {
   variants,
 } from '../frames/shape.ts';
 import type { Shape } from '../frames/shape.ts';
+import type { WireReader } from '../frames/wire-reader.ts';
 import {
   count,
   decodeReadTxn,
@@ -78,6 +82,9 @@ const limits: Shape<ClientLimits> = record<ClientLimits>({
   inFlightMax: count,
 });
 
+/** The tags of the messages that open a request. Their first field is its id. */
+const REQUEST_TAGS = { write: 1, read: 2, watch: 5 } as const;
+
 function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
   return variants<ClientMessage>({
     hello: {
@@ -85,14 +92,17 @@ function clientMessage(query: Shape<AnyQuery>): Shape<ClientMessage> {
       fields: { protocolMin: count, protocolMax: count, client: name, clusterId: nullable(name) },
     },
     write: {
-      tag: 1,
+      tag: REQUEST_TAGS.write,
       fields: { id: requestId, timeoutMs, session: int64, sequence: count, operation: bytes },
     },
-    read: { tag: 2, fields: { id: requestId, timeoutMs, level: wantedLevel, minRevision: count, query } },
+    read: {
+      tag: REQUEST_TAGS.read,
+      fields: { id: requestId, timeoutMs, level: wantedLevel, minRevision: count, query },
+    },
     cancel: { tag: 3, fields: { id: requestId } },
     ping: { tag: 4, fields: { nonce: count } },
     watch: {
-      tag: 5,
+      tag: REQUEST_TAGS.watch,
       fields: {
         id: requestId,
         range: keyRange,
@@ -152,12 +162,35 @@ export function decodeClientFrame(frame: Uint8Array, frameLimits: FrameLimits): 
   return unpackFrame(frame, received, withElementsMax(frameLimits));
 }
 
-/** Opens a client's frame for decoding in parts, so that a large frame does not block the node. */
+/**
+ * Opens a client's frame for decoding in parts, so that a large frame does not block the node. A request with an
+ * invalid field becomes an `InvalidRequest`, and the frame's other messages are decoded as usual.
+ */
 export function openClientFrame(
   frame: Uint8Array,
   frameLimits: FrameLimits,
-): Result<OpenFrame<ClientMessage>> {
-  return OpenFrame.open(frame, received, withElementsMax(frameLimits), costOfItems);
+): Result<OpenFrame<ReceivedMessage>> {
+  return OpenFrame.open(frame, { read: readReceived }, withElementsMax(frameLimits), costOfItems);
+}
+
+function readReceived(from: WireReader): ReceivedMessage {
+  const { at, elements, depth } = from;
+  try {
+    return received.read(from);
+  } catch (error) {
+    from.rewind(at, elements, depth);
+    const tag = from.enter() >= 2 ? from.read() : null;
+    if (!Object.values(REQUEST_TAGS).some((each) => each === tag)) throw error;
+    const id = requestId.read(from);
+    from.rewind(at, elements, depth);
+    from.skip();
+    return invalidRequest(id, error);
+  }
+}
+
+function invalidRequest(id: number, error: unknown): InvalidRequest {
+  const { message, cause } = error instanceof Error ? error : new Error(String(error));
+  return { type: 'invalid', id, code: QuorateError.is(cause) ? cause.code : 'INVALID_ARGUMENT', message };
 }
 
 /**
@@ -168,9 +201,12 @@ export function openClientFrame(
 const TXN_ITEM_BYTES = 16;
 const TXN_ITEM_COST = 6;
 const ID_BYTES = 8;
+/** The time to throw and catch the error of an invalid request, in the same unit. */
+const INVALID_COST = 128;
 
-function costOfItems(message: ClientMessage, length: number): number {
+function costOfItems(message: ReceivedMessage, length: number): number {
   const txnCost = TXN_ITEM_COST * Math.min(TXN_ITEMS_READ_MAX, length / TXN_ITEM_BYTES);
+  if (message.type === 'invalid') return INVALID_COST + txnCost;
   if (message.type === 'read') return message.query.type === 'txn' ? txnCost : 0;
   if (message.type !== 'write') return 0;
   if (isRenewal(message.operation)) return length / ID_BYTES;

@@ -113,6 +113,16 @@ export type ClientMessage =
   | { readonly type: 'askProgress'; readonly id: RequestId }
   | { readonly type: 'ping'; readonly nonce: number };
 
+/** Stands for a read, write or watch whose id could be decoded, but not its other fields. The node fails that request. */
+export interface InvalidRequest {
+  readonly type: 'invalid';
+  readonly id: RequestId;
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+export type ReceivedMessage = ClientMessage | InvalidRequest;
+
 export type ServerMessage =
   /** The node's answer to the client's `hello` message. */
   | {

@@ -17,7 +17,7 @@ import type {
   StepResult,
 } from '../../kv/contract/operation.ts';
 import { KEYS_IN_READ_MAX } from '../defaults.ts';
-import { isErrorCode } from '../errors.ts';
+import { isErrorCode, QuorateError } from '../errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
 import { decodeOperation, encodeOperation } from '../operations/operation-codec.ts';
 import { caller, leaseInfo, ownedFence, quota, sessionInfo } from './lease-session-fence-shapes.ts';
@@ -149,7 +149,8 @@ const past = { tag: 3, fields: { revision: count, read: pastRead, filter } };
 /** Decodes a transaction that only reads. */
 export function decodeReadTxn(encoded: Uint8Array): ReadTxn {
   const decoded = decodeOperation(encoded, ANY_SIZE);
-  if (!decoded.ok) throw new Malformed(decoded.message);
+  if (!decoded.ok)
+    throw new Malformed(decoded.message, { cause: new QuorateError(decoded.code, decoded.message) });
   if (decoded.value.type === 'txn' && isReadOnly(decoded.value)) return decoded.value;
   throw new Malformed('expected a transaction that only reads');
 }

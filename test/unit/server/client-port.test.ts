@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
-import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
+import type { ClientMessage, ReceivedMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
@@ -84,7 +84,7 @@ function endOfTurn(): never {
 }
 
 test('a small waiting request does not keep its large frame in memory, and a large request is not copied', () => {
-  const heard: ClientMessage[] = [];
+  const heard: ReceivedMessage[] = [];
   const port = new ClientPort({
     post: (event) => event.type === 'clientMessages' && heard.push(...event.messages),
     limits: DEFAULT_LIMITS,
@@ -278,4 +278,27 @@ test('a port that closed all connections in the middle of a broadcast still serv
   crowds.port.flush();
   while (crowds.turns.size > 0) crowds.turn();
   expect([framesOf(before), framesOf(after)]).toEqual([250, 250]);
+});
+
+test('an answer that cannot be encoded fails its request, and the other answers of its frame are sent', () => {
+  const port = portAlone();
+  const socket = new FullSocket();
+  port.accept(socket, 'node');
+  const reply = { type: 'put', revision: 2, previous: null } as const;
+  port.send(1, {
+    type: 'written',
+    id: 1,
+    term: 1,
+    reply: { type: 'increment', revision: 2, value: 2n ** 70n },
+  });
+  port.send(1, { type: 'written', id: 2, term: 1, reply });
+  port.flush();
+  expect(socket.frames.map((frame) => decodeServerFrame(frame, { frameBytesMax: 1_000 }))).toMatchObject([
+    {
+      value: [
+        { id: 1, code: 'INTERNAL', outcome: 'unknown' },
+        { id: 2, reply },
+      ],
+    },
+  ]);
 });
