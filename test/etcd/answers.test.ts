@@ -353,7 +353,7 @@ test('requests in JSON that are written in other ways, or wrongly', async () => 
   ]) {
     await both.askInText('/v3/kv/put', body);
   }
-  for (const sort of ['"DESCEND"', '2', '"descend"', '"2"', '7', 'null']) {
+  for (const sort of ['"DESCEND"', '2', '"descend"', '"2"', 'null']) {
     await both.askInText('/v3/kv/range', `{"key":"${key}","rangeEnd":"AA==","sort_order":${sort}}`);
   }
   await both.askInText('/v3/kv/none', '{}');
@@ -377,8 +377,8 @@ test('watches', async () => {
     { ...range, start_revision: revision + 15 },
     { ...range, start_revision: revision + 17 },
     { key: bytes('z'), range_end: bytes('a') },
-    { key: bytes('z'), watch_id: 7 },
-    { key: bytes('z'), watch_id: 7 },
+    { key: bytes('z'), watch_id: 7n },
+    { key: bytes('z'), watch_id: 7n },
     { key: bytes(''), range_end: bytes('\0'), prev_kv: true },
   ];
   await both.watch(watches, async () => {

@@ -30,7 +30,7 @@ test('a stream has many watches, and each gets whole revisions in their order', 
     'watch -1 at 0, created, canceled, mvcc: watcher range is empty',
     'watch 7 at 0, created',
     'watch -1 at 0, created, canceled, mvcc: duplicate watch ID provided on the WatchStream',
-    'watch 1 at 1, created',
+    'watch 1 at 0, created',
   ]);
 
   await client.put('a').value('1');

@@ -2,11 +2,11 @@
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lock.ts';
 import { type Call, headerOf } from '../contract/call.ts';
-import { EtcdError, GRPC } from '../contract/status.ts';
+import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
 import { changes } from '../link/changes.ts';
 import { execute } from './kv/kv.ts';
 import { enter, firstOf, isValid, leave, type Place, rangeOfLine, untilFirst } from './line.ts';
-import { keyValue } from './kv/ranges.ts';
+import { isCreatedAt, keyValue, rangeOrNothing } from './kv/ranges.ts';
 
 type Response<Type> = Promise<Draft<MessageOf<Type>>>;
 
@@ -39,12 +39,11 @@ async function setValue(
   value: Uint8Array,
   call: Call,
 ): Promise<{ readonly revision: number; readonly term: number }> {
-  const target = { start: key, end: null };
   const reply = await execute(
     'txn',
     {
       type: 'txn',
-      when: [{ target, operator: '=', operand: { type: 'createRevision', number: rev } }],
+      when: [isCreatedAt(key, rev)],
       do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
       otherwise: [],
     },
@@ -62,8 +61,9 @@ export async function resign(
 }
 
 function required(leader: MessageOf<typeof schema.LeaderKey> | undefined): Place {
-  if (leader !== undefined) return leader;
-  throw new EtcdError(GRPC.UNKNOWN, '"leader" field must be provided');
+  if (leader === undefined) throw new EtcdError(GRPC.UNKNOWN, '"leader" field must be provided');
+  if (leader.key.length === 0) throw etcdError('emptyKey');
+  return leader;
 }
 
 export async function leaderOf(
@@ -103,7 +103,8 @@ async function observeOne(
   const kv = kvs?.[0];
   if (kv !== undefined) await send({ header, kv });
   let key = kv?.key;
-  const range = key === undefined ? rangeOfLine(name) : { start: key, end: null };
+  const { start, end } = rangeOfLine(name);
+  const range = key === undefined ? rangeOrNothing(start, end) : { start: key, end: null };
   for await (const event of changes(range, (header?.revision ?? 0) + 1, call)) {
     if (event.type === 'delete') {
       if (key !== undefined && Buffer.compare(event.key, key) === 0) return;

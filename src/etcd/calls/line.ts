@@ -7,6 +7,7 @@
  *   NAME/694d8257011f3315   created at revision 15   waits until the key above is deleted
  */
 import type { Bytes } from '../../kv/contract/operation.ts';
+import { LONGEST_KEY_BYTES } from '../../wire/defaults.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import { KeyValue, RangeRequest, type RangeResponse } from '../schema/kv.ts';
@@ -17,6 +18,7 @@ import { ask } from './ask.ts';
 import { execute } from './kv/kv.ts';
 import { grant } from './leases.ts';
 import { readRange } from './kv/range.ts';
+import { isCreatedAt } from './kv/ranges.ts';
 
 /** TTL in seconds of the lease that is granted for a waiter's key if the client supplies no lease. */
 const LEASE_TTL = 60;
@@ -46,7 +48,7 @@ export async function enter(
     'txn',
     {
       type: 'txn',
-      when: [{ target, operator: '=', operand: { type: 'createRevision', number: 0 } }],
+      when: [isCreatedAt(key, 0)],
       do: [{ type: 'put', key, value, conditions: [], returnPrevious: false, lease }],
       otherwise: [
         { type: 'scan', range: target, limit: 1, reverse: false, keysOnly: false, countOnly: false },
@@ -63,6 +65,7 @@ export async function enter(
 
 /** Whether the waiter's key still exists, and was created in this cluster and not restored from a backup. */
 export async function isValid({ key, rev }: Place, call: Call): Promise<boolean> {
+  if (rev <= 0 || key.length > LONGEST_KEY_BYTES) return false;
   const { result } = await ask('fenceVerify', { type: 'fenceVerify', line: key, token: rev }, call);
   return result.holds;
 }
@@ -126,13 +129,13 @@ export async function leave(
   { key, rev }: Pick<Place, 'key' | 'rev'>,
   call: Call,
 ): Promise<{ readonly revision: number; readonly term: number }> {
-  const target = { start: key, end: null };
+  const isOwn = isCreatedAt(key, rev);
   return await execute(
     'txn',
     {
       type: 'txn',
-      when: [{ target, operator: '=', operand: { type: 'createRevision', number: rev } }],
-      do: [{ type: 'delete', target, conditions: [], returnPrevious: false }],
+      when: [isOwn],
+      do: [{ type: 'delete', target: isOwn.target, conditions: [], returnPrevious: false }],
       otherwise: [],
     },
     call,

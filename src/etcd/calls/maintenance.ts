@@ -4,6 +4,7 @@ import { type Call, headerOf } from '../contract/call.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
 import { ETCD_VERSION } from '../contract/version.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
+import { UNKNOWN_VALUE } from '../protobuf/types.ts';
 import type * as schema from '../schema/cluster.ts';
 import { currentRevision } from './revision.ts';
 import { Snapshot } from './kv/snapshot.ts';
@@ -43,6 +44,7 @@ export async function alarm(
   call.actions().observe('Maintenance/Alarm');
   const cluster = call.node.cluster();
   const alarms = cluster.full.map((memberID) => ({ memberID, alarm: 'NOSPACE' as const }));
+  if (action === UNKNOWN_VALUE) throw etcdError('invalidAlarm');
   if (action === 'ACTIVATE')
     throw new EtcdError(GRPC.UNIMPLEMENTED, `etcdserver: an alarm ${kind} begins when its cause does`);
   if (action === 'DEACTIVATE' && alarms.length > 0) throw etcdError('noSpace');

@@ -19,7 +19,7 @@ const PROGRESS_MS = 600_000;
 /**
  * The `watch_id` of a response that refuses to create a watch, or that reports progress for all watches of a stream.
  */
-export const NO_WATCH = -1;
+export const NO_WATCH = -1n;
 
 /** The interface through which a watch uses its gRPC stream, which it may share with other watches. */
 export interface WatchStream {
@@ -37,7 +37,7 @@ export interface WatchStream {
  * header that it received. A header's revision must therefore never be ahead of the events that were sent.
  */
 export class OpenWatch {
-  readonly id: number;
+  readonly id: bigint;
   readonly #request: WatchCreateRequest;
   readonly #stream: WatchStream;
   /** The id of this watch on the connection to the node. It is separate from `id`, which the etcd client sees. */
@@ -45,6 +45,8 @@ export class OpenWatch {
   #created: (() => void) | null = null;
   #revision = 0;
   #eventRevision = 0;
+  /** The store's revision when the watch was requested. */
+  #requestedAt = 0;
   /** Callbacks that resolve the pending `caughtUp` calls. They run when the node reports progress or the watch ends. */
   #asking: (() => void)[] = [];
   /**
@@ -55,7 +57,7 @@ export class OpenWatch {
   #parts: Draft<MessageOf<typeof Event>>[] = [];
   #release: (() => void)[] = [];
 
-  constructor(id: number, request: WatchCreateRequest, stream: WatchStream) {
+  constructor(id: bigint, request: WatchCreateRequest, stream: WatchStream) {
     this.id = id;
     this.#request = request;
     this.#stream = stream;
@@ -64,6 +66,18 @@ export class OpenWatch {
   /** The revision up to which all events have been sent to the client. */
   get revision(): number {
     return this.#revision;
+  }
+
+  /**
+   * The revision for the header of a response without events. Until a watch of the future has reached its start, the
+   * node reports the revision before that start, which the store may not have yet.
+   */
+  get headerRevision(): number {
+    return this.#hasBegun ? this.#revision : this.#requestedAt;
+  }
+
+  get #hasBegun(): boolean {
+    return this.#revision <= this.#requestedAt || this.#revision >= this.#request.start_revision;
   }
 
   /** The revision of the most recent events that this watch has delivered. */
@@ -90,9 +104,19 @@ export class OpenWatch {
     return asking.length > 0;
   }
 
-  /** Creates the watch on the node. Resolves when the `created` response, or a refusal, is queued for the client. */
-  async open(range: KeyRange, from: number): Promise<void> {
-    const { filters, prev_kv: previous, progress_notify: wantsProgress } = this.#request;
+  /**
+   * Creates the watch on the node. `now` is the store's current revision. Resolves when the `created` response, or a
+   * refusal, is queued for the client.
+   */
+  async open(range: KeyRange, now: number): Promise<void> {
+    const {
+      filters,
+      prev_kv: previous,
+      progress_notify: wantsProgress,
+      start_revision: start,
+    } = this.#request;
+    const from = start === 0 ? now + 1 : start;
+    this.#requestedAt = now;
     await new Promise<void>((resolve) => {
       this.#created = resolve;
       this.#number = this.#stream.call.link.watch(
@@ -130,8 +154,8 @@ export class OpenWatch {
   /** Handles a progress message from the node. The first such message confirms that the watch was created. */
   #progressed(revision: number): void {
     this.#revision = revision;
-    if (this.#created !== null) this.#answer(revision, { watch_id: this.id, created: true });
-    else if (!this.#answerAsking()) void this.#stream.send(revision, { watch_id: this.id });
+    if (this.#created !== null) this.#answer(this.headerRevision, { watch_id: this.id, created: true });
+    else if (!this.#answerAsking() && this.#hasBegun) void this.#stream.send(revision, { watch_id: this.id });
   }
 
   #answer(revision: number, response: Draft<WatchResponse>): void {
@@ -146,7 +170,8 @@ export class OpenWatch {
     this.#forgetParts();
     if (!more) this.#revision = revision;
     this.#eventRevision = revision;
-    if (new Set(this.#request.filters).size > 1) return this.#taken(bytes);
+    const { filters } = this.#request;
+    if (filters.includes('NOPUT') && filters.includes('NODELETE')) return this.#taken(bytes);
     const response = { watch_id: this.id, fragment: more, events };
     void this.#stream.send(revision, response).then(() => this.#taken(bytes));
   }
@@ -193,9 +218,13 @@ export class OpenWatch {
       const end = { watch_id: this.id, canceled: true, compact_revision: floor, cancel_reason: message };
       void this.#stream.send(floor, end);
     } else if (this.#created === null) {
-      void this.#stream.send(this.#revision, { watch_id: this.id, canceled: true, cancel_reason: message });
+      void this.#stream.send(this.headerRevision, {
+        watch_id: this.id,
+        canceled: true,
+        cancel_reason: message,
+      });
     } else {
-      this.#answer(this.#revision, refusal(message));
+      this.#answer(this.#requestedAt, refusal(message));
     }
   }
 }
@@ -206,12 +235,12 @@ export function refusal(reason: string): Draft<WatchResponse> {
 }
 
 /**
- * Converts etcd's event filters to Quorate's. Only the first filter is converted: if a request has both NOPUT and
- * NODELETE, `OpenWatch` drops all events itself.
+ * Converts etcd's event filters to Quorate's. As in etcd, unknown filters are ignored. If a request has both NOPUT
+ * and NODELETE, `OpenWatch` drops all events itself.
  */
-function filterOf([first]: WatchCreateRequest['filters']): WatchFilter {
-  if (first === undefined) return 'all';
-  return first === 'NOPUT' ? 'deletes' : 'puts';
+function filterOf(filters: WatchCreateRequest['filters']): WatchFilter {
+  if (filters.includes('NOPUT')) return 'deletes';
+  return filters.includes('NODELETE') ? 'puts' : 'all';
 }
 
 function eventOf(event: WatchEvent): Draft<MessageOf<typeof Event>> {

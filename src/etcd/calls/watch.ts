@@ -5,7 +5,7 @@ import type { Draft } from '../protobuf/message.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/watch.ts';
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
-import { rangeOf } from './kv/ranges.ts';
+import { isReversed, rangeOrNothing } from './kv/ranges.ts';
 import { currentRevision, localRevision } from './revision.ts';
 import { Failure } from './failure.ts';
 import { NO_WATCH, OpenWatch, refusal, type WatchStream } from './open-watch.ts';
@@ -47,8 +47,9 @@ const FIRST_KEY = Uint8Array.of(0);
 class Watches implements WatchStream {
   readonly call: Call;
   readonly #send: Send;
-  readonly #open = new Map<number, OpenWatch>();
-  #nextId = 0;
+  /** The watches by `nameOf` their id. */
+  readonly #open = new Map<string, OpenWatch>();
+  #nextId = 0n;
   #isClosed = false;
   /** Resolves when all create requests so far have been answered. */
   #answered: Promise<unknown> = Promise.resolve();
@@ -69,7 +70,7 @@ class Watches implements WatchStream {
     for await (const request of requests) {
       // A watch without a start revision begins after the current revision. Requests are served one at a time, so start
       // reading that revision now. The reads for many requests then run concurrently.
-      const now = request.create_request?.start_revision === 0 ? currentRevision(this.call) : null;
+      const now = request.create_request === undefined ? null : currentRevision(this.call);
       now?.catch(() => {});
       waiting += 1;
       const previous = last;
@@ -85,7 +86,8 @@ class Watches implements WatchStream {
   }
 
   async #serve(request: WatchRequest, now: Promise<number> | null): Promise<void> {
-    if (request.create_request !== undefined) await this.#create(request.create_request, now);
+    if (request.create_request !== undefined && now !== null)
+      await this.#create(request.create_request, await now);
     if (request.cancel_request !== undefined) await this.#cancel(request.cancel_request.watch_id);
     if (request.progress_request !== undefined) await this.#askProgress();
   }
@@ -100,7 +102,7 @@ class Watches implements WatchStream {
   }
 
   ended({ id }: OpenWatch): void {
-    this.#open.delete(id);
+    this.#open.delete(nameOf(id));
   }
 
   close(): void {
@@ -113,19 +115,18 @@ class Watches implements WatchStream {
    * Creates a watch without waiting for the node's answer. etcd clients expect the `created` responses in the order of
    * their requests. The responses keep that order, because the node answers watch requests in the order of arrival.
    */
-  async #create(request: WatchCreateRequest, now: Promise<number> | null): Promise<void> {
-    const { key, range_end: end, start_revision: start, watch_id: wantedId } = request;
-    const range = rangeOf(key.length === 0 ? FIRST_KEY : key, end);
-    if (range === null) return await this.#refuse('mvcc: watcher range is empty');
-    if (start < 0) return await this.#refuse(etcdError('compacted').message);
-    if (wantedId !== 0 && this.#open.has(wantedId))
-      return await this.#refuse('mvcc: duplicate watch ID provided on the WatchStream');
-    const from = now === null ? start : (await now) + 1;
-    // Do not create the watch if the stream closed during the `await` above, because nothing would cancel it.
+  async #create(request: WatchCreateRequest, now: number): Promise<void> {
+    const { range_end: end, start_revision: start, watch_id: wantedId } = request;
+    const key = request.key.length === 0 ? FIRST_KEY : request.key;
+    if (isReversed(key, end)) return await this.#refuse(now, 'mvcc: watcher range is empty');
+    if (start < 0) return await this.#refuse(now, etcdError('compacted').message);
+    if (wantedId !== 0n && this.#open.has(nameOf(wantedId)))
+      return await this.#refuse(now, 'mvcc: duplicate watch ID provided on the WatchStream');
+    // Do not create the watch if the stream has closed meanwhile, because nothing would cancel it.
     if (this.#isClosed) return;
-    const created = new OpenWatch(wantedId === 0 ? this.#freeId() : wantedId, request, this);
-    this.#open.set(created.id, created);
-    this.#answered = Promise.all([this.#answered, created.open(range, from)]);
+    const created = new OpenWatch(wantedId === 0n ? this.#freeId() : wantedId, request, this);
+    this.#open.set(nameOf(created.id), created);
+    this.#answered = Promise.all([this.#answered, created.open(rangeOrNothing(key, end), now)]);
   }
 
   /** Handles a progress request. Requests that arrive while another is pending share a single response. */
@@ -158,25 +159,29 @@ class Watches implements WatchStream {
     }
   }
 
-  async #refuse(reason: string): Promise<void> {
-    const revision = await currentRevision(this.call);
+  async #refuse(revision: number, reason: string): Promise<void> {
     await this.#answered;
     void this.send(revision, refusal(reason));
   }
 
-  #freeId(): number {
-    while (this.#open.has(this.#nextId)) this.#nextId += 1;
-    this.#nextId += 1;
-    return this.#nextId - 1;
+  #freeId(): bigint {
+    while (this.#open.has(nameOf(this.#nextId))) this.#nextId += 1n;
+    this.#nextId += 1n;
+    return this.#nextId - 1n;
   }
 
   /** Cancels a watch. If no watch has this id, no response is sent. */
-  async #cancel(id: number): Promise<void> {
+  async #cancel(id: bigint): Promise<void> {
     await this.#answered;
-    const found = this.#open.get(id);
+    const found = this.#open.get(nameOf(id));
     if (found === undefined) return;
     found.close();
-    this.#open.delete(id);
-    void this.send(found.revision, { watch_id: id, canceled: true });
+    this.ended(found);
+    void this.send(found.headerRevision, { watch_id: id, canceled: true });
   }
+}
+
+/** Returns the map key of a watch. Clients choose the ids, and V8 seeds only the hash of strings (see `IdMap`). */
+function nameOf(id: bigint): string {
+  return `#${id}`;
 }

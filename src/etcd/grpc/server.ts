@@ -97,6 +97,8 @@ interface Status {
   readonly message: string;
 }
 
+const MESSAGE_LENGTH_MAX = 512;
+
 const OK: Status = { code: GRPC.OK, message: '' };
 
 /**
@@ -128,8 +130,12 @@ function finish(
 
 /**
  * Percent-encodes an error message for the `grpc-message` header. Only `%` and characters outside printable ASCII are
- * encoded, because some clients show the message without decoding it.
+ * encoded, because some clients show the message without decoding it. A message may quote the request, so it is cut
+ * short: a header that is too large ends the whole connection.
  */
 function escaped(message: string): string {
-  return message.replace(/[^ -$&-~]/gu, (character) => encodeURIComponent(character));
+  // UTF-8 replaces half of a surrogate pair, for which `encodeURIComponent` would throw.
+  return Buffer.from(message.slice(0, MESSAGE_LENGTH_MAX))
+    .toString()
+    .replace(/[^ -$&-~]/gu, (character) => encodeURIComponent(character));
 }

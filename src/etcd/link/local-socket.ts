@@ -29,7 +29,7 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
 
   /**
    * `received` is called with each frame that the node sends. The frame counts in `bufferedAmount` until the returned
-   * promise resolves.
+   * promise resolves. It must not reject.
    */
   constructor(received: (frame: Uint8Array) => Promise<void>) {
     super();
@@ -112,7 +112,6 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
     // Count the bytes without calling `hold`, which emits `buffered`. The node is in the middle of sending, and would
     // react to that event by sending the same messages again.
     this.#heldBytes += frame.length;
-    // There is deliberately no `catch`: `#received` rejects only on a bug, which should crash the process.
     void this.#received(frame).then(() => this.#release(frame.length));
     if (sent !== undefined) queueMicrotask(sent);
   }

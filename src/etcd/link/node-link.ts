@@ -4,7 +4,8 @@
  */
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
-import { SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
+import { CLIENT_FRAME_ELEMENTS_MAX, SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
+import { joinFrames } from '../../wire/frames/frame.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
@@ -33,10 +34,10 @@ interface Open {
 
 const ID_MAX = 2 ** 32 - 1;
 /**
- * Queued requests are sent to the node together in one frame, at the latest when they exceed this size. This keeps the
- * frame below the node's frame size limit, which is the maximum request size plus 512 KiB.
+ * Queued requests are sent to the node together in one frame of at most this size; a larger request gets a frame of its
+ * own. An element takes at least one byte, so the frame stays within the node's limits for both elements and bytes.
  */
-const SHARED_FRAME_BYTES = 256 * 1024;
+const SHARED_FRAME_BYTES = CLIENT_FRAME_ELEMENTS_MAX;
 
 /** How many answers from the node are delivered in a row before other work may run. */
 const ANSWERS_PER_PIECE = 8;
@@ -51,7 +52,7 @@ export class NodeLink {
   #delivered: Promise<void> = Promise.resolve();
   /** The large responses that are currently being encoded. Delivery of further answers waits for them. */
   readonly #writing = new Set<Promise<unknown>>();
-  #outbox: ClientMessage[] = [];
+  #outbox: Uint8Array[] = [];
   #outboxBytes = 0;
   #lastId = 0;
   #closedBy: QuorateError | null = null;
@@ -61,7 +62,9 @@ export class NodeLink {
   constructor(accept: (socket: LocalSocket) => void, turn: () => Promise<void>) {
     this.turn = turn;
     this.socket = new LocalSocket(async (frame) => {
-      this.#delivered = this.#delivered.then(() => this.#received(frame));
+      this.#delivered = this.#delivered
+        .then(() => this.#received(frame))
+        .catch((error: unknown) => this.#broken(error));
       await this.#delivered;
     });
     this.socket.on('close', () => {
@@ -171,14 +174,14 @@ export class NodeLink {
 
   #request(request: Numbered<'read'> | Numbered<'write'> | Numbered<'watch'>, open: Open): number {
     const id = this.#nextId();
-    if (this.#closedBy !== null) {
-      const { code, message, details } = this.#closedBy;
-      open.tell({ type: 'failed', id, code, message, outcome: 'not-applied', details });
-      return id;
-    }
     this.#open.set(id, open);
-    // Put `id` before the spread, because V8 11 is slow at adding a property after it has copied an object.
-    this.#send({ id, ...request });
+    try {
+      if (this.#closedBy !== null) throw this.#closedBy;
+      // Put `id` before the spread, because V8 11 is slow at adding a property after it has copied an object.
+      this.#send({ id, ...request });
+    } catch (error) {
+      this.#tell(id, failureOf(id, error));
+    }
     return id;
   }
 
@@ -190,20 +193,21 @@ export class NodeLink {
 
   /**
    * Queues a message for the node. Messages from the same event-loop turn are sent as one frame, up to a size limit.
+   * The message is encoded at once, so that an error is thrown in the call that has caused it.
    */
   #send(message: ClientMessage): void {
-    const isFirst = this.#outbox.length === 0;
-    this.#outbox.push(message);
-    this.#outboxBytes += message.type === 'write' ? message.operation.length : 0;
-    if (this.#outboxBytes > SHARED_FRAME_BYTES) this.#flush();
-    else if (isFirst) setImmediate(() => this.#flush());
+    const frame = encodeClientMessages([message]);
+    if (this.#outboxBytes + frame.length > SHARED_FRAME_BYTES) this.#flush();
+    if (this.#outbox.length === 0) setImmediate(() => this.#flush());
+    this.#outbox.push(frame);
+    this.#outboxBytes += frame.length;
   }
 
   #flush(): void {
-    const messages = this.#outbox;
+    const frames = this.#outbox;
     this.#outbox = [];
     this.#outboxBytes = 0;
-    if (messages.length > 0) this.socket.deliver(encodeClientMessages(messages));
+    if (frames.length > 0) this.socket.deliver(joinFrames(frames));
   }
 
   async #received(frame: Uint8Array): Promise<void> {
@@ -245,6 +249,12 @@ export class NodeLink {
     if (open !== undefined && !open.tell(message)) this.#open.delete(id);
   }
 
+  /** Closes the link because a frame of the node could not be delivered. It is unknown which requests it answered. */
+  async #broken(error: unknown): Promise<void> {
+    await this.#closed(asQuorateError(error));
+    this.close();
+  }
+
   /** Fails all pending requests because the connection has closed. Pending writes get the outcome `unknown`. */
   async #closed({ code, message, details }: QuorateError): Promise<void> {
     this.#closedBy ??= new QuorateError(code, message, { details });
@@ -255,4 +265,15 @@ export class NodeLink {
       await this.turn();
     }
   }
+}
+
+function asQuorateError(error: unknown): QuorateError {
+  if (QuorateError.is(error)) return error;
+  return new QuorateError('INTERNAL', error instanceof Error ? error.message : String(error));
+}
+
+/** Returns the failure of a request that was not sent. */
+function failureOf(id: number, error: unknown): Told {
+  const { code, message, details } = asQuorateError(error);
+  return { type: 'failed', id, code, message, outcome: 'not-applied', details };
 }

@@ -26,7 +26,10 @@ export interface Type<T, D = T> {
   fromJson(json: Json): T;
 }
 
-/** A 64-bit integer that is decoded as a `number`, and so is exact only below 2^53. Used for revisions and counts. */
+/**
+ * A 64-bit integer that is decoded as a `number`. Used for revisions, counts and times, which never reach 2^53 - 1. A
+ * value beyond ±(2^53 - 1) is decoded as that bound, so it compares with them as the exact value does.
+ */
 export const int64: Type<number> = {
   wire: 0,
   absent: 0,
@@ -34,11 +37,15 @@ export const int64: Type<number> = {
   write: (to, value) => to.int64(value),
   read: (from) => {
     const { low, high } = from.int64();
-    return (high | 0) * 2 ** 32 + (low >>> 0);
+    return saturated((high | 0) * 2 ** 32 + (low >>> 0));
   },
   toJson: String,
-  fromJson: (json) => Number(integerIn(json)),
+  fromJson: (json) => saturated(Number(integerIn(json, INT64))),
 };
+
+function saturated(value: number): number {
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
+}
 
 /** A signed 64-bit integer that is decoded as a `bigint`. Used for ids, which must not be rounded. */
 export const id64: Type<bigint> = {
@@ -56,13 +63,13 @@ export const id64: Type<bigint> = {
     return (BigInt(high | 0) << 32n) | BigInt(low >>> 0);
   },
   toJson: String,
-  fromJson: (json) => BigInt.asIntN(64, integerIn(json)),
+  fromJson: (json) => integerIn(json, INT64),
 };
 
 export const uint64: Type<bigint> = {
   ...id64,
   read: (from, room) => BigInt.asUintN(64, id64.read(from, room)),
-  fromJson: (json) => BigInt.asUintN(64, integerIn(json)),
+  fromJson: (json) => integerIn(json, UINT64),
 };
 
 export const uint32: Type<number> = {
@@ -72,7 +79,7 @@ export const uint32: Type<number> = {
   write: (to, value) => to.uint32(value),
   read: (from) => from.uint32(),
   toJson: (value) => value,
-  fromJson: (json) => Number(integerIn(json)),
+  fromJson: (json) => Number(integerIn(json, UINT32)),
 };
 
 export const bool: Type<boolean> = {
@@ -117,27 +124,40 @@ export const string: Type<string> = {
   },
 };
 
-/** Defines an enum whose values are `names`, numbered from 0. An unknown number is decoded as the first name. */
+export const UNKNOWN_VALUE = 'UNRECOGNIZED';
+
+/** Defines an enum whose values are `names`, numbered from 0. Any other number is decoded as `UNKNOWN_VALUE`. */
 export function enumOf<const Names extends readonly [string, ...string[]]>(
   names: Names,
-): Type<Names[number]> {
+): Type<Names[number] | typeof UNKNOWN_VALUE> {
   const [first] = names;
   return {
     wire: 0,
     absent: first,
     isAbsent: (value) => value === first,
     write: (to, value) => to.uint32(names.indexOf(value)),
-    read: (from) => names[from.uint32()] ?? first,
+    read: (from) => names[from.uint32()] ?? UNKNOWN_VALUE,
     toJson: (value) => value,
     fromJson: (json) => {
-      const name = typeof json === 'number' ? (names[json] ?? first) : names.find((each) => each === json);
+      const name =
+        typeof json === 'number' ? (names[json] ?? UNKNOWN_VALUE) : names.find((each) => each === json);
       if (name !== undefined) return name;
       throw new MalformedMessage(`expected one of ${names.join(', ')}, not ${JSON.stringify(json)}`);
     },
   };
 }
 
-function integerIn(json: Json): bigint {
+const INT64 = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
+const UINT64 = { min: 0n, max: 2n ** 64n - 1n };
+const UINT32 = { min: 0n, max: 2n ** 32n - 1n };
+
+function integerIn(json: Json, { min, max }: typeof INT64): bigint {
+  const value = wholeIn(json);
+  if (value >= min && value <= max) return value;
+  throw new MalformedMessage(`expected a number from ${min} to ${max}, not ${value}`);
+}
+
+function wholeIn(json: Json): bigint {
   if (typeof json === 'number' && Number.isInteger(json)) return BigInt(json);
   if (typeof json === 'string' && /^-?\d{1,20}$/u.test(json)) return BigInt(json);
   throw new MalformedMessage(`expected a whole number, not ${JSON.stringify(json)}`);

@@ -1,6 +1,6 @@
 /** Messages of the service `etcdserverpb.Watch`. */
 import { field, many, maybe, message, type MessageOf } from '../protobuf/message.ts';
-import { bool, bytes, enumOf, int64, string } from '../protobuf/types.ts';
+import { bool, bytes, enumOf, id64, int64, string } from '../protobuf/types.ts';
 import { Event, ResponseHeader } from './kv.ts';
 
 export const WatchCreateRequest = message({
@@ -10,7 +10,7 @@ export const WatchCreateRequest = message({
   progress_notify: field(4, bool),
   filters: many(5, enumOf(['NOPUT', 'NODELETE'])),
   prev_kv: field(6, bool),
-  watch_id: field(7, int64),
+  watch_id: field(7, id64),
   fragment: field(8, bool),
 });
 export type WatchCreateRequest = MessageOf<typeof WatchCreateRequest>;
@@ -18,7 +18,7 @@ export type WatchCreateRequest = MessageOf<typeof WatchCreateRequest>;
 /** A request in a watch stream. This is a `oneof`: only one of the fields is set. */
 export const WatchRequest = message({
   create_request: maybe(1, WatchCreateRequest),
-  cancel_request: maybe(2, message({ watch_id: field(1, int64) })),
+  cancel_request: maybe(2, message({ watch_id: field(1, id64) })),
   progress_request: maybe(3, message({})),
 });
 
@@ -26,7 +26,7 @@ export type WatchRequest = MessageOf<typeof WatchRequest>;
 
 export const WatchResponse = message({
   header: maybe(1, ResponseHeader),
-  watch_id: field(2, int64),
+  watch_id: field(2, id64),
   created: field(3, bool),
   canceled: field(4, bool),
   compact_revision: field(5, int64),

@@ -2,7 +2,7 @@
 import { Cluster } from '../../../scripts/harness/cluster.mjs';
 import type { Draft } from '../../../src/etcd/protobuf/message.ts';
 import type { Json } from '../../../src/etcd/protobuf/types.ts';
-import type { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
+import { WatchCreateRequest } from '../../../src/etcd/schema/watch.ts';
 import { EtcdConnection, Refusal } from '../../support/etcd/connection.ts';
 import { DELETE, PUT, type Rpc } from '../../support/etcd/methods.ts';
 import { EtcdProcess } from './etcd-process.ts';
@@ -17,7 +17,7 @@ export interface Difference {
 const FILLER = Buffer.from('\u007Ffiller');
 
 /** One server, by both transports. */
-interface Server {
+export interface Server {
   readonly address: string;
   readonly grpc: EtcdConnection;
 }
@@ -41,6 +41,11 @@ export class Comparison implements AsyncDisposable {
   static async start(): Promise<Comparison> {
     const [etcd, cluster] = await Promise.all([EtcdProcess.start(), Cluster.start({ nodes: 1 })]);
     return new Comparison(etcd, cluster);
+  }
+
+  /** etcd, then Quorate. */
+  get servers(): readonly Server[] {
+    return this.#servers;
   }
 
   get quorate(): EtcdConnection {
@@ -95,7 +100,11 @@ export class Comparison implements AsyncDisposable {
       transcripts.map(async ({ complete }) => await complete),
     );
     for (const [at, request] of watches.entries())
-      this.#compare(`watch ${JSON.stringify(request)}`, etcd[at] ?? null, quorate[at] ?? null);
+      this.#compare(
+        `watch ${readable(WatchCreateRequest.toJson(request))}`,
+        etcd[at] ?? null,
+        quorate[at] ?? null,
+      );
   }
 
   #compare(question: string, etcd: Json, quorate: Json): void {
@@ -126,11 +135,11 @@ async function putFiller(server: EtcdConnection): Promise<number> {
   return (await server.call(PUT, { key: FILLER })).header?.revision ?? 0;
 }
 
-function isRefusal(answer: Json): answer is { readonly code: Json } {
+export function isRefusal(answer: Json): answer is { readonly code: Json } {
   return typeof answer === 'object' && answer !== null && 'code' in answer;
 }
 
-async function grpcAnswer<Request, Response>(
+export async function grpcAnswer<Request, Response>(
   server: EtcdConnection,
   rpc: Rpc<Request, Response>,
   request: Draft<Request>,
@@ -157,7 +166,7 @@ async function jsonAnswer(url: string, body: string): Promise<Json> {
 /** Fields that differ between any two clusters. Only whether they are there is compared. */
 const OWN = new Set(['cluster_id', 'member_id', 'raft_term']);
 
-function comparable(json: Json): Json {
+export function comparable(json: Json): Json {
   if (typeof json !== 'object' || json === null) return json;
   if (isList(json)) return json.map(comparable);
   // The rest of a lease's time depends on when the question arrives.
@@ -181,7 +190,7 @@ function isList(json: Json): json is readonly Json[] {
 }
 
 /** With bytes as text, and the beginning of what is long. */
-function readable(json: Json): string {
+export function readable(json: Json): string {
   const text = JSON.stringify(json, (name, value: unknown) =>
     BYTES.has(name) && typeof value === 'string' ? Buffer.from(value, 'base64').toString('latin1') : value,
   );

@@ -8,7 +8,7 @@ import { WATCH } from '../../support/etcd/methods.ts';
 /** Every range that is watched has to contain this key. A watch is complete when it has reported its deletion. */
 export const LAST_KEY = 'z';
 
-const REFUSED = -1;
+const REFUSED = -1n;
 
 export class Transcript {
   /** Resolves when every watch is created or refused. */
@@ -33,7 +33,7 @@ async function read(
   isOpened: () => void,
 ): Promise<readonly (readonly string[])[]> {
   const reports: string[][] = [];
-  const placeOf = new Map<number, string[]>();
+  const placeOf = new Map<bigint, string[]>();
   let isIncomplete = watches.length;
   for await (const { header, watch_id: id, events, ...rest } of stream.answers) {
     if (rest.created) {

@@ -1,4 +1,6 @@
 import type { MessageType } from '../../../src/etcd/protobuf/message.ts';
+import * as auth from '../../../src/etcd/schema/auth.ts';
+import * as cluster from '../../../src/etcd/schema/cluster.ts';
 import * as kv from '../../../src/etcd/schema/kv.ts';
 import * as lease from '../../../src/etcd/schema/lease.ts';
 import * as lock from '../../../src/etcd/schema/lock.ts';
@@ -7,7 +9,7 @@ import * as watch from '../../../src/etcd/schema/watch.ts';
 export interface Rpc<Request, Response> {
   /** Service and method. */
   readonly path: string;
-  /** In the JSON gateway, without the version. */
+  /** In the JSON gateway, without the version. Empty if the gateway of etcd 3.4 lacks the method. */
   readonly gateway: string;
   readonly request: MessageType<Request>;
   readonly response: MessageType<Response>;
@@ -106,4 +108,69 @@ export const OBSERVE = coordination(
   '/election/observe',
   lock.LeaderRequest,
   lock.LeaderResponse,
+);
+
+const { AlarmRequest, AlarmResponse, HeaderResponse, MemberIdRequest, MembersResponse, Nothing } = cluster;
+
+export const MEMBER_LIST = rpc(
+  'Cluster/MemberList',
+  '/cluster/member/list',
+  cluster.MemberListRequest,
+  MembersResponse,
+);
+export const MEMBER_ADD = rpc(
+  'Cluster/MemberAdd',
+  '/cluster/member/add',
+  cluster.MemberAddRequest,
+  cluster.MemberAddResponse,
+);
+export const MEMBER_REMOVE = rpc(
+  'Cluster/MemberRemove',
+  '/cluster/member/remove',
+  MemberIdRequest,
+  MembersResponse,
+);
+export const MEMBER_UPDATE = rpc(
+  'Cluster/MemberUpdate',
+  '/cluster/member/update',
+  cluster.MemberUpdateRequest,
+  MembersResponse,
+);
+export const MEMBER_PROMOTE = rpc(
+  'Cluster/MemberPromote',
+  '/cluster/member/promote',
+  MemberIdRequest,
+  MembersResponse,
+);
+
+export const STATUS = rpc('Maintenance/Status', '/maintenance/status', Nothing, cluster.StatusResponse);
+export const ALARM = rpc('Maintenance/Alarm', '/maintenance/alarm', AlarmRequest, AlarmResponse);
+export const DEFRAGMENT = rpc('Maintenance/Defragment', '/maintenance/defragment', Nothing, HeaderResponse);
+export const HASH = rpc('Maintenance/Hash', '/maintenance/hash', Nothing, cluster.HashResponse);
+export const HASH_KV = rpc('Maintenance/HashKV', '', cluster.HashKVRequest, cluster.HashKVResponse);
+export const SNAPSHOT = rpc(
+  'Maintenance/Snapshot',
+  '/maintenance/snapshot',
+  Nothing,
+  cluster.SnapshotResponse,
+);
+export const MOVE_LEADER = rpc(
+  'Maintenance/MoveLeader',
+  '/maintenance/transfer-leadership',
+  cluster.MoveLeaderRequest,
+  HeaderResponse,
+);
+
+export const AUTHENTICATE = rpc(
+  'Auth/Authenticate',
+  '/auth/authenticate',
+  auth.AuthenticateRequest,
+  auth.AuthenticateResponse,
+);
+export const AUTH_STATUS = rpc('Auth/AuthStatus', '/auth/status', Nothing, auth.AuthStatusResponse);
+export const HEALTH = coordination(
+  '/grpc.health.v1.Health/Check',
+  '',
+  auth.HealthCheckRequest,
+  auth.HealthCheckResponse,
 );

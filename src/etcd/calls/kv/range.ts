@@ -1,16 +1,26 @@
 /** Implements etcd's method `KV.Range`, which reads a key or a range of keys. */
 import type { KvRecord, RevisionFilter } from '../../../kv/contract/operation.ts';
 import type { Draft } from '../../protobuf/message.ts';
+import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type { RangeRequest, RangeResponse } from '../../schema/kv.ts';
 import { type Call, headerOf } from '../../contract/call.ts';
+import { type EtcdError, etcdError } from '../../contract/status.ts';
 import { inSlices, sortedInSteps } from './long-lists.ts';
 import { keyValue, rangeOf } from './ranges.ts';
 import { Snapshot } from './snapshot.ts';
 
 export async function readRange(request: RangeRequest, call: Call): Promise<Draft<RangeResponse>> {
+  const flaw = checkRange(request);
+  if (flaw !== null) throw flaw;
   const snapshot = new Snapshot(call, { at: request.revision, isSerializable: request.serializable });
   const { kvs, more, count } = await rangeIn(snapshot, request, call);
   return { header: headerOf(call, snapshot), kvs, more, count };
+}
+
+/** Validates a range request. Returns the error with which etcd would reject it, or null if it is valid. */
+export function checkRange({ key, sort_order: order, sort_target: target }: RangeRequest): EtcdError | null {
+  if (key.length === 0) return etcdError('emptyKey');
+  return order === UNKNOWN_VALUE || target === UNKNOWN_VALUE ? etcdError('invalidSort') : null;
 }
 
 /** Answers a range request by reading from `snapshot`. `request.revision` is ignored. */
@@ -120,6 +130,8 @@ const COMPARE: Readonly<Record<RangeRequest['sort_target'], (one: KvRecord, othe
   CREATE: (one, other) => one.createRevision - other.createRevision,
   MOD: (one, other) => one.modRevision - other.modRevision,
   VALUE: (one, other) => Buffer.compare(one.value, other.value),
+  // `checkRange` refuses such a request.
+  [UNKNOWN_VALUE]: () => 0,
 };
 
 function orderOf({

@@ -1,5 +1,7 @@
 /** Converts key ranges and records between etcd's representation and Quorate's. */
-import type { Bytes, KeyRange, KvRecord } from '../../../kv/contract/operation.ts';
+import type { Bytes, Compare, KeyRange, KvRecord } from '../../../kv/contract/operation.ts';
+import { LONGEST_KEY_BYTES } from '../../../wire/defaults.ts';
+import { prefixRange } from '../../../wire/keys/ranges.ts';
 import type { Draft } from '../../protobuf/message.ts';
 import type { KeyValue } from '../../schema/kv.ts';
 import { etcdError } from '../../contract/status.ts';
@@ -11,18 +13,47 @@ const TO_THE_END: Bytes = new Uint8Array(0);
 
 /**
  * Converts etcd's `key` and `range_end` to a key range. An empty `end` selects only `key`. An `end` of one zero byte
- * selects all keys from `key` on. Returns null if the range is empty.
+ * selects all keys from `key` on. Returns null if no key can lie in the range.
  */
 export function rangeOf(key: Bytes, end: Bytes): KeyRange | null {
   if (key.length === 0) throw etcdError('emptyKey');
-  if (end.length === 0) return { start: key, end: null };
-  if (end.length === 1 && end[0] === 0) return { start: key, end: TO_THE_END };
-  return Buffer.compare(end, key) > 0 ? { start: key, end } : null;
+  if (end.length === 0) return key.length > LONGEST_KEY_BYTES ? null : { start: key, end: null };
+  const start = firstKeyFrom(key);
+  if (start.length === 0 || isReversed(key, end)) return null;
+  const range = { start, end: isOpenEnd(end) ? TO_THE_END : firstKeyFrom(end) };
+  return Buffer.compare(range.start, range.end) === 0 ? null : range;
+}
+
+/** Whether `end` is the end of a range and does not lie after `key`. */
+export function isReversed(key: Bytes, end: Bytes): boolean {
+  return end.length > 0 && !isOpenEnd(end) && Buffer.compare(end, key) <= 0;
+}
+
+function isOpenEnd(end: Bytes): boolean {
+  return end.length === 1 && end[0] === 0;
+}
+
+/**
+ * Returns the first key that can exist at or after `bound`; an empty key if there is none. etcd accepts bounds of any
+ * length, and the node only those that are not longer than a key.
+ */
+function firstKeyFrom(bound: Bytes): Bytes {
+  if (bound.length <= LONGEST_KEY_BYTES) return bound;
+  return prefixRange(bound.subarray(0, LONGEST_KEY_BYTES)).end ?? TO_THE_END;
 }
 
 /** Like `rangeOf`, but returns an empty range instead of null. */
 export function rangeOrNothing(key: Bytes, end: Bytes): KeyRange {
-  return rangeOf(key, end) ?? { start: key, end: key };
+  const start = key.subarray(0, LONGEST_KEY_BYTES);
+  return rangeOf(key, end) ?? { start, end: start };
+}
+
+/** Returns the comparison that the key was created at `revision`; with 0, that the key does not exist. */
+export function isCreatedAt(key: Bytes, revision: number): Compare {
+  const target = rangeOrNothing(key, new Uint8Array(0));
+  // No record has a negative revision, and none has the highest one.
+  const number = revision < 0 ? Number.MAX_SAFE_INTEGER : revision;
+  return { target, operator: '=', operand: { type: 'createRevision', number } };
 }
 
 export function overlap(one: KeyRange, other: KeyRange): boolean {

@@ -99,7 +99,7 @@ export class Snapshot {
     let count = 0;
     let left: KeyRange | null = range;
     while (left !== null && count < most) {
-      const limit = Number.isFinite(most) ? most - count : ONE_PAGE;
+      const limit = Number.isSafeInteger(most) ? most - count : ONE_PAGE;
       const page = await this.#page(left, wanted, limit);
       yield page.records;
       count += page.records.length;

@@ -5,6 +5,7 @@
 import type { RequestOp, TxnRequest } from '../../schema/kv.ts';
 import { type EtcdError, etcdError } from '../../contract/status.ts';
 import { checkPut } from './kv.ts';
+import { checkRange } from './range.ts';
 
 /**
  * Maximum length of a transaction's `compare`, `success` and `failure` lists. For a nested transaction, the limit is
@@ -30,7 +31,8 @@ export function txnFlaw(
 function opFlaw(op: RequestOp, room: number): EtcdError | null {
   if (op.request_txn !== undefined) return txnFlaw(op.request_txn, room);
   if (op.request_put !== undefined) return checkPut(op.request_put);
-  const range = op.request_range ?? op.request_delete_range;
+  if (op.request_range !== undefined) return checkRange(op.request_range);
+  const range = op.request_delete_range;
   if (range === undefined) return etcdError('keyNotFound');
   return range.key.length === 0 ? etcdError('emptyKey') : null;
 }

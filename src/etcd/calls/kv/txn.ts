@@ -21,6 +21,7 @@ import { QuorateError } from '../../../wire/errors.ts';
 import { fromFailure } from '../../../wire/failures.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { Draft } from '../../protobuf/message.ts';
+import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
 import type * as schema from '../../schema/kv.ts';
 import { etcdError } from '../../contract/status.ts';
 import { type Call, headerOf } from '../../contract/call.ts';
@@ -36,7 +37,9 @@ export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft
   const flaw = txnFlaw(request);
   if (flaw !== null) throw flaw;
   const operation = operationOf(request, []);
-  const { reply, term } = await run(operation, isSerializable(request), call);
+  const { reply, term } = await run(operation, isSerializable(request), call).catch((error: unknown) => {
+    throw isCausedByNegativeRevision(error, request) ? etcdError('compacted') : error;
+  });
   const history = new History(reply);
   const answer = answerTo(request, reply, history);
   try {
@@ -46,6 +49,15 @@ export async function txn(request: schema.TxnRequest, call: Call): Promise<Draft
     // it, so report a timeout. etcd clients do not retry a write after a timeout.
     throw history.hasChanges ? etcdError('timeoutByLeader') : error;
   }
+}
+
+/** Whether the step at which a transaction has failed, such as `do[1].otherwise[0]`, reads a negative revision. */
+function isCausedByNegativeRevision(error: unknown, request: schema.TxnRequest): boolean {
+  if (!QuorateError.is(error) || error.code !== 'FUTURE_REVISION') return false;
+  let op: Partial<schema.RequestOp> | undefined = { request_txn: request };
+  for (const [, branch, number] of (error.details.at ?? '').matchAll(/(do|otherwise)\[(\d+)\]/gu))
+    op = op?.request_txn?.[branch === 'do' ? 'success' : 'failure'][Number(number)];
+  return (op?.request_range?.revision ?? 0) < 0;
 }
 
 /** Whether all operations are serializable reads. As in etcd, the node may then answer from its local state. */
@@ -91,13 +103,16 @@ function operationOf({ compare, success, failure }: schema.TxnRequest, read: Key
 }
 
 const OPERATORS = { EQUAL: '=', NOT_EQUAL: '!=', LESS: '<', GREATER: '>' } as const;
+const MIRRORED = { '=': '=', '!=': '!=', '<': '>', '>': '<' } as const;
 
 function comparisonOf(compare: schema.Compare): Compare {
-  return {
-    target: rangeOrNothing(compare.key, compare.range_end),
-    operator: OPERATORS[compare.result],
-    operand: operandOf(compare),
-  };
+  if (compare.result === UNKNOWN_VALUE) throw etcdError('invalidCompare');
+  const target = rangeOrNothing(compare.key, compare.range_end);
+  const operator = OPERATORS[compare.result];
+  const operand = operandOf(compare);
+  if (!('number' in operand) || operand.number >= 0) return { target, operator, operand };
+  // The node takes no negative numbers. Every version and revision lies above them, and below the highest number.
+  return { target, operator: MIRRORED[operator], operand: { ...operand, number: Number.MAX_SAFE_INTEGER } };
 }
 
 function operandOf(compare: schema.Compare): Operand {
@@ -112,6 +127,8 @@ function operandOf(compare: schema.Compare): Operand {
       return { type: 'value', value: compare.value ?? new Uint8Array(0) };
     case 'LEASE':
       return { type: 'lease', lease: compare.lease ?? 0n };
+    case UNKNOWN_VALUE:
+      throw etcdError('invalidCompare');
   }
 }
 
@@ -145,6 +162,9 @@ function rangeStep({ key, range_end: end, revision }: schema.RangeRequest, read:
     range.end === null
       ? ({ type: 'get', keys: [key] } as const)
       : ({ type: 'scan', range, limit: 0, reverse: false, keysOnly: true, countOnly: true } as const);
+  // In a transaction, etcd calls a revision below -1 compacted, if that branch is taken. The highest revision makes the
+  // step fail, and `txn` replaces the error.
+  if (revision < -1) return { type: 'past', revision: Number.MAX_SAFE_INTEGER, read: step };
   return revision > 0 ? { type: 'past', revision, read: step } : step;
 }
 

@@ -1,0 +1,153 @@
+/** The answers in which Quorate may differ from etcd. Each has a row in docs/etcd.md, named by its first cell. */
+import type { Json } from '../../../src/etcd/protobuf/types.ts';
+import * as rpcs from '../../support/etcd/methods.ts';
+import { isRefusal } from '../support/comparison.ts';
+import { type Fields, type Part, partsOf, writes } from './requests.ts';
+import type { Question } from './transports.ts';
+
+interface Refusal {
+  readonly row: string;
+  readonly message: RegExp;
+  readonly applies: (question: Question) => boolean;
+}
+
+const lengthOf = (value: unknown): number => (value instanceof Uint8Array ? value.length : 0);
+const isOutside = (value: unknown, count: number): boolean =>
+  typeof value === 'number' && (value < 0 || value >= count);
+const some =
+  (holds: (part: Part) => boolean) =>
+  ({ request }: Question): boolean =>
+    partsOf(request).some(holds);
+const count = ({ request }: Question, ...names: readonly string[]): number =>
+  partsOf(request).filter(({ name }) => names.includes(name)).length;
+const isOf =
+  (...methods: readonly unknown[]) =>
+  ({ rpc }: Question): boolean =>
+    methods.includes(rpc);
+
+/** The requests that Quorate refuses. etcd does not get them: it would change its keys, or exit. */
+export const REFUSALS: readonly Refusal[] = [
+  {
+    row: 'size of keys and values',
+    message: /request is too large|larger than max/u,
+    applies: (question) =>
+      some(({ name, fields }) => {
+        const isPut = name === 'request_put' || question.rpc === rpcs.PUT;
+        const stored = isPut ? lengthOf(fields['key']) : 0;
+        const line = isOf(rpcs.LOCK, rpcs.CAMPAIGN)(question) ? lengthOf(fields['name']) + 2 : 0;
+        return Math.max(stored, line) > 4_096 || lengthOf(fields['value']) > 2 ** 20;
+      })(question),
+  },
+  {
+    row: 'an unknown number in an enum',
+    message: /invalid (?:sort|compare|alarm) option/u,
+    applies: some(
+      ({ fields }) =>
+        isOutside(fields['sort_order'], 3) ||
+        isOutside(fields['sort_target'], 5) ||
+        isOutside(fields['result'], 4) ||
+        isOutside(fields['action'], 3) ||
+        isOutside(fields['target'], 5),
+    ),
+  },
+  {
+    row: 'transactions',
+    message: /too many operations/u,
+    applies: (question) =>
+      some(({ name, depth }) => name === 'request_txn' && depth >= 8)(question) ||
+      (count(question, 'request_txn') > 0 &&
+        Math.max(count(question, 'success', 'failure'), count(question, 'compare')) > 128),
+  },
+  {
+    row: 'two changes of a key in a transaction',
+    message: /duplicate key/u,
+    applies: (question) =>
+      count(question, 'request_put') > 0 && count(question, 'request_put', 'request_delete_range') > 1,
+  },
+  {
+    row: 'compaction to revision 0',
+    message: /has been compacted/u,
+    applies: ({ rpc, request }) => rpc === rpcs.COMPACT && request['revision'] === 0n,
+  },
+  {
+    row: 'a watch from a negative revision',
+    message: /has been compacted/u,
+    applies: some(({ fields: { start_revision: start } }) => typeof start === 'bigint' && start < 0n),
+  },
+  {
+    row: '`Proclaim` with revision 0',
+    message: /not leader/u,
+    applies: (question) =>
+      isOf(rpcs.PROCLAIM)(question) && some(({ fields }) => fields['rev'] === 0n)(question),
+  },
+  { row: '`member add`', message: /^etcdserver: /u, applies: isOf(rpcs.MEMBER_ADD) },
+  {
+    row: 'alarms',
+    message: /begins when its cause does/u,
+    applies: ({ rpc, request }) => rpc === rpcs.ALARM && request['action'] === 1,
+  },
+  {
+    row: 'users and roles',
+    message: /invalid auth management/u,
+    applies: ({ rpc }) => rpc.path.includes('Auth/'),
+  },
+];
+
+/** Whether etcd must not get the request before Quorate has accepted it. */
+export function mayBeRefused(question: Question): boolean {
+  return REFUSALS.some(({ applies }) => applies(question));
+}
+
+/** Returns the row that explains Quorate's answer without asking etcd; null if there is none. */
+export function listedRefusal(question: Question, answer: Json): string | null {
+  const { message, result } = Object(answer);
+  const reason = isRefusal(answer) ? message : result?.cancel_reason;
+  if (typeof reason !== 'string') return null;
+  return REFUSALS.find((each) => each.message.test(reason) && each.applies(question))?.row ?? null;
+}
+
+/** Whether a request is not sent, because Quorate accepts it and the stores would differ afterwards. */
+export function isLeftOut(rpc: Question['rpc'], request: Fields, revision: number): boolean {
+  // "`Proclaim` and `Resign` with lease 0"
+  if (rpc === rpcs.PROCLAIM || rpc === rpcs.RESIGN) return Object(request['leader']).lease === 0n;
+  if (rpc !== rpcs.TXN) return false;
+  // "a range in a transaction, at revision -1" and "at the revision that the transaction creates"
+  const created = writes(request) ? BigInt(revision + 1) : -1n;
+  return partsOf(request).some(({ fields }) => fields['revision'] === -1n || fields['revision'] === created);
+}
+
+/** The methods that describe the server. Only their errors are compared. */
+const OWN_ANSWERS = isOf(rpcs.STATUS, rpcs.MEMBER_LIST, rpcs.HASH, rpcs.HASH_KV, rpcs.SNAPSHOT, rpcs.ALARM);
+
+/** Removes from an answer what may differ between the servers. */
+export function withoutListed(question: Question, answer: Json): Json {
+  const { rpc, request } = question;
+  if (isRefusal(answer)) {
+    // "errors of locks and elections"
+    if (/^\/v3(?:lock|election)pb/u.test(rpc.path)) return Object(answer).message;
+    // "a transaction with several errors"
+    return rpc === rpcs.TXN && hasFlaws(question) && SEVERAL.test(JSON.stringify(answer))
+      ? 'refused'
+      : answer;
+  }
+  const isChosenByServer = request[rpc === rpcs.GRANT ? 'ID' : 'lease'] === 0n;
+  if (OWN_ANSWERS(question) || (isChosenByServer && isOf(rpcs.LOCK, rpcs.CAMPAIGN)(question)))
+    return 'answered';
+  const json = Object(answer);
+  if (rpc === rpcs.GRANT) {
+    // "leases"
+    return { ...json, TTL: Math.min(Number(json.TTL), 1e9), ID: isChosenByServer ? 'own' : json.ID };
+  }
+  if (rpc === rpcs.LEASES) return { ...json, leases: (json.leases ?? []).map(JSON.stringify).toSorted() };
+  const start = Object(request['create_request']).start_revision;
+  // "the first response to a watch from a past revision"
+  if (rpc === rpcs.WATCH && start > 0n && (json.result?.header?.revision ?? 0) >= start - 1n)
+    return { ...json.result, header: 'at least the revision before the start' };
+  return answer;
+}
+
+const SEVERAL = /key not found|lease not found|required revision|duplicate key/u;
+
+function hasFlaws(question: Question): boolean {
+  return count(question, 'success', 'failure') > 1;
+}

@@ -1,0 +1,46 @@
+/**
+ * `etcd grpc-proxy` in front of a node. The proxy watches a key from nearly the highest revision.
+ * @module-tag etcd
+ * @module-tag long
+ */
+import { expect, test } from 'vitest';
+
+import { Cluster } from '../../scripts/harness/cluster.mjs';
+import { ProcessGroup } from '../../scripts/harness/process-group.mjs';
+import { SupervisedProcess } from '../../scripts/harness/supervised-process.mjs';
+import { freeAddresses } from '../../scripts/support/free-ports.mjs';
+import { EtcdConnection } from '../support/etcd/connection.ts';
+import { PUT, RANGE, WATCH } from '../support/etcd/methods.ts';
+import { keys, put } from './support/requests.ts';
+
+test('through grpc-proxy every put succeeds, and a watch reports each', async () => {
+  await using cluster = await Cluster.start({ nodes: 1 });
+  const group = await ProcessGroup.create();
+  try {
+    const [address = ''] = (await freeAddresses(1)).map(String);
+    const proxy = new SupervisedProcess('proxy', group);
+    const flags = [
+      `--endpoints=${cluster.nodes[0]?.client}`,
+      `--listen-addr=${address}`,
+      `--data-dir=${group.folder}`,
+    ];
+    proxy.spawn({ program: 'etcd', args: ['grpc-proxy', 'start', ...flags] });
+    await proxy.untilReady(async () => {
+      using probe = new EtcdConnection(address);
+      return (await probe.call(RANGE, keys('a'))).count === 0;
+    });
+    using client = new EtcdConnection(address);
+    const stream = client.open(WATCH);
+    stream.send({ create_request: keys('a') });
+    const values = Array.from({ length: 65 }, (_, at) => String(at));
+    const seen: string[] = [];
+    for await (const { created, events } of stream.answers) {
+      if (created) for (const value of values) await client.call(PUT, put('a', value));
+      seen.push(...events.map(({ kv }) => Buffer.from(kv?.value ?? []).toString()));
+      if (seen.length >= values.length) break;
+    }
+    expect(seen).toEqual(values);
+  } finally {
+    await group.close();
+  }
+});
