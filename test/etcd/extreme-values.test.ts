@@ -57,6 +57,12 @@ const CASES: readonly (readonly [string, Rpc<unknown, unknown>, Fields, RegExp])
     { ...holds({ target: MOD, result: LESS, mod_revision: MAX }), success: [ops.put('b')] },
     HOLDS,
   ],
+  [
+    'a range before the deletion of an empty range',
+    TXN,
+    { success: [ops.range('a', 'b'), ops.delete('a', 'a')] },
+    FOUND,
+  ],
   ['the highest limit', RANGE, { key, range_end: bytes('z'), limit: MAX }, FOUND],
   ['the highest filter', RANGE, { key, range_end: bytes('z'), max_mod_revision: MAX }, FOUND],
   ['the highest revision', RANGE, { key, revision: MAX }, /future revision/u],

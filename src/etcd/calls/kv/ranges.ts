@@ -57,7 +57,11 @@ export function isCreatedAt(key: Bytes, revision: number): Compare {
 }
 
 export function overlap(one: KeyRange, other: KeyRange): boolean {
-  return startsWithin(one, other) || startsWithin(other, one);
+  return (startsWithin(one, other) || startsWithin(other, one)) && !isEmpty(one) && !isEmpty(other);
+}
+
+function isEmpty({ start, end }: KeyRange): boolean {
+  return end !== null && end.length > 0 && Buffer.compare(end, start) <= 0;
 }
 
 function startsWithin({ start }: KeyRange, { start: from, end }: KeyRange): boolean {
