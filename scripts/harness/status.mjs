@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @typedef {object} Status
  * @property {string} id
  * @property {string | null} level the feature level of the cluster
- * @property {'starting' | 'recovering' | 'forked' | 'serving' | 'stopping'} phase
+ * @property {'starting' | 'recovering' | 'forked' | 'stalled' | 'serving' | 'stopping'} phase
  * @property {string} waitingFor
  * @property {boolean} awaitsInit
  * @property {'follower' | 'preCandidate' | 'candidate' | 'leader'} role
@@ -32,6 +32,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @property {readonly string[]} settingsDiffer
  * @property {readonly string[]} contested
  * @property {readonly { peer: string, index: number, stopped: string | null, message: string }[]} forks
+ * @property {number} connections
  * @property {number} uptimeMs of its process
  * @property {number | null} backupMsAgo
  */

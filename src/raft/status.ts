@@ -54,6 +54,8 @@ export interface PeerStatus {
   readonly inFlight: number;
   /** When the peer was last known to be alive. */
   readonly contactAt: Millis;
+  /** When the peer last answered with nothing left to store, stored entries, or was given some after a pause. */
+  readonly progressAt: Millis;
   readonly linkUp: boolean;
 }
 
@@ -109,6 +111,7 @@ function peersOf(core: Core, leader: Leader): readonly PeerStatus[] {
       next: peer.next,
       inFlight: peer.inFlight,
       contactAt: peer.contactAt,
+      progressAt: peer.inFlight === 0 ? peer.contactAt : Math.max(peer.busySince, peer.matchedAt),
       linkUp: !core.linksDown.has(peer.id),
     });
   }

@@ -47,12 +47,14 @@ export const DEFAULT_LIMITS = {
  */
 export const KEYS_IN_READ_MAX = 10_000;
 
-/** How much history a node keeps. A change is compacted once it exceeds either of the two limits. */
+/** How much history a node keeps. A change is compacted once it exceeds any of the limits. */
 export const DEFAULT_HISTORY = {
   /** How long history is kept, in milliseconds, measured by the timestamps of log entries; 10 s to 30 days. */
   keptMs: 3_600_000,
   /** How many revisions of history are kept; 1 to 1,000,000,000. */
   keptRevisions: 1_000_000,
+  /** How many bytes of writes the history spans; 1 MiB to 1 TiB. A small disk lowers this (history-keeper.ts). */
+  keptBytes: KIB * KIB * KIB,
 } as const;
 
 /** Bytes allowed in a frame for its overhead: the MessagePack tuples, headers and ids around the operations. */

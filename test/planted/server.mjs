@@ -181,8 +181,8 @@ export const SERVER = [
     name: 'server-quarantined-node-serves',
     harm: 'A node that knows that its state is wrong disconnects its clients, but serves new ones from that state.',
     file: 'src/server/node/core-lifecycle.ts',
-    find: 'return this.#guard.isQuarantined ? null : this.#core;',
-    replace: 'return this.#core;',
+    find: 'return this.#guard.isQuarantined || this.stalled !== null ? null : this.#core;',
+    replace: 'return this.stalled !== null ? null : this.#core;',
     finder: { test: 'test/property/sim/wrong-state.test.ts' },
   },
   {

@@ -69,6 +69,10 @@ export const CAUSES = {
     level: 'warning',
     meaning: 'Of two nodes, only one sees their connection as open.',
   },
+  'disk-stalled': {
+    level: 'warning',
+    meaning: 'The disk of a node does not finish a write, so the node serves nothing.',
+  },
   'disk-slow': { level: 'warning', meaning: 'Syncs of the log are slow, and every write waits for them.' },
   'loop-slow': { level: 'warning', meaning: 'The process of a node waits too long for CPU time.' },
   'node-behind': { level: 'warning', meaning: 'A node is many entries behind the others.' },

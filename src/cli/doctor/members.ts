@@ -103,6 +103,12 @@ export function unfit(patient: ClusterFacts): readonly Finding[] {
 
 function unready(patient: ClusterFacts, { id, facts }: Present): readonly Finding[] {
   const { phase, waitingFor, uptimeMs } = facts;
+  if (phase === 'stalled') {
+    const what = `${id} stores and serves nothing: ${waitingFor}`;
+    return [
+      { cause: 'disk-stalled', nodes: [id], what, command: onMachine(id, 'dmesg | tail; iostat -x 1 3') },
+    ];
+  }
   if (phase === 'recovering' || isRejoining(facts)) {
     const why = phase === 'recovering' ? waitingFor : 'it has no vote yet, so keep the other nodes running';
     const what = `${id} is fetching its data from the others: ${why}`;

@@ -5,6 +5,8 @@ export interface HistoryKept {
   /** A change stays in history until it is older than `keptMs` milliseconds or `keptRevisions` revisions. */
   readonly keptMs: number;
   readonly keptRevisions: number;
+  /** It also leaves once this many bytes were written after it. The leader counts them (history-keeper.ts). */
+  readonly keptBytes: number;
 }
 
 /**
@@ -12,7 +14,10 @@ export interface HistoryKept {
  * either the age limit or the revision limit. If even the newest change is too old, returns the current revision plus
  * one, which discards all history.
  */
-export function compactionDue(history: HistoryInfo, { keptMs, keptRevisions }: HistoryKept): Revision | null {
+export function compactionDue(
+  history: HistoryInfo,
+  { keptMs, keptRevisions }: Omit<HistoryKept, 'keptBytes'>,
+): Revision | null {
   const reached = history.revisionAt(history.clusterTimeMs - keptMs);
   const old = reached === history.revision ? reached + 1 : reached;
   const due = Math.max(old, history.revision - keptRevisions);

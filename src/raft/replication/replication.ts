@@ -106,6 +106,7 @@ export class Replication {
       readSeq: this.#leader.reads.latest,
       sentAt: this.#now,
     });
+    if (peer.inFlight === 0) peer.busySince = this.#now;
     peer.sent(prev.index + entries.length, bytes);
     peer.sentAt = this.#now;
     peer.readSeqSent = this.#leader.reads.latest;

@@ -50,6 +50,8 @@ export class Progress {
    * `prev` index up to `match`.
    */
   matchedAt: Millis = -Infinity;
+  /** When the leader last sent entries while none were unacknowledged. */
+  busySince: Millis = -Infinity;
   /** When the leader last sent this peer an append or a snapshot offer. */
   sentAt: Millis = -Infinity;
   /** The newest ReadIndex round that the peer has confirmed. `readSeqSent` is the newest round sent to the peer. */

@@ -190,6 +190,10 @@ export class ClientConnections {
     this.watches.closeConnection(connection);
   }
 
+  allClosed(): void {
+    for (const connection of this.#clients.keys()) this.closed(connection);
+  }
+
   /**
    * Called when a client falls behind in reading its answers, and when it has caught up. The node does not read from a
    * slow client, so the idle timeout is suspended. The client port disconnects the client if necessary.

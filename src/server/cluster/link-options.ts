@@ -23,6 +23,7 @@ export function sharedSettings(settings: NodeSettings): Readonly<Record<string, 
     requestBytesMax,
     historyKeptMs: history.keptMs,
     historyKeptRevisions: history.keptRevisions,
+    historyKeptBytes: history.keptBytes,
     // The text of `auditWrites` may be long, so only its beginning is sent to other nodes for comparison.
     ...(auditWrites.length === 0 ? {} : { auditWrites: auditWrites.join(' ').slice(0, SHOWN_LENGTH_MAX) }),
   };

@@ -57,6 +57,7 @@ export function resolveSettings(input: SettingsInput): ResolvedSettings {
     history: {
       keptMs: given.require(table.HISTORY_KEPT_MS),
       keptRevisions: given.require(table.HISTORY_KEPT_REVISIONS),
+      keptBytes: given.require(table.HISTORY_KEPT_BYTES),
     },
     snapshotLogBytes: given.require(table.SNAPSHOT_LOG_BYTES),
     allowedOrigins: given.require(table.ALLOWED_ORIGINS),

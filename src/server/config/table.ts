@@ -246,6 +246,16 @@ export const HISTORY_KEPT_REVISIONS: Setting<number> = {
   fallback: { type: 'value', value: DEFAULT_HISTORY.keptRevisions },
 };
 
+export const HISTORY_KEPT_BYTES: Setting<number> = {
+  key: 'historyKeptBytes',
+  kind: kinds.integer('bytes', MIB, 1_024 * 1_024 * MIB),
+  group: 'history',
+  about:
+    'Amount of writes after which a revision is discarded. Limits the space that old values take when large values ' +
+    'are rewritten often. At most an eighth of the free disk space above the reserve. The leader’s setting applies.',
+  fallback: { type: 'value', value: DEFAULT_HISTORY.keptBytes },
+};
+
 export const SNAPSHOT_LOG_BYTES: Setting<number> = {
   key: 'snapshotLogBytes',
   kind: kinds.integer('bytes', 64 * 1_024, 64 * 1_024 * MIB),
@@ -313,5 +323,6 @@ export const SETTINGS: readonly SettingRow[] = [
   row(CLIENT_MEMORY_BYTES),
   row(HISTORY_KEPT_MS),
   row(HISTORY_KEPT_REVISIONS),
+  row(HISTORY_KEPT_BYTES),
   row(SNAPSHOT_LOG_BYTES),
 ];

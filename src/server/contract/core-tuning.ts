@@ -93,3 +93,11 @@ export function coreTuning(memoryBytes: number, changes: Partial<CoreTuning> = {
   const shares = { heldBytesMax: requests, tailBytesMax: logTail };
   return { ...CORE_LIMITS, ...shares, ...changes };
 }
+
+/**
+ * Returns how long a member may store nothing before it counts as stalled: 3 s with the default timing. A leader with
+ * such a disk has given up leadership by then.
+ */
+export function stallMsOf({ electionTimeoutMaxMs }: { readonly electionTimeoutMaxMs: number }): number {
+  return 5 * electionTimeoutMaxMs;
+}

@@ -60,6 +60,8 @@ export type LoopEvent =
   | { readonly type: 'stop' }
   /** Transfers leadership to another node. Fails if that node cannot take over at once. */
   | ({ readonly type: 'transfer' } & TransferRequest)
+  /** The node has disconnected all clients. */
+  | { readonly type: 'allClientsClosed' }
   /** Memory for answers may be free again, so reads that were waiting for that memory can be retried. */
   | { readonly type: 'answersTaken' }
   /** If this node is the leader, it transfers leadership to any other node as soon as possible. */
@@ -92,6 +94,8 @@ export interface LoopPorts {
   /** Closes a client connection after its queued messages have been sent. */
   closeClient(connection: ConnectionId): void;
   stopped(): void;
+  /** Returns the free disk space above the reserve; Infinity if it is unknown. */
+  roomBytes(): number;
   /**
    * Called after each log entry is applied, before the next one. All nodes have the same state after the same entry.
    */

@@ -190,6 +190,7 @@ export class HttpRequests
     }
     const { phase, waitingFor } = this.#owner.condition();
     if (phase === 'recovering' || phase === 'forked') throw new QuorateError('RECOVERING', waitingFor);
+    if (phase === 'stalled') throw new QuorateError('NO_QUORUM', waitingFor);
     if (phase === 'starting')
       throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);
     return this.#core();

@@ -5,11 +5,12 @@
  *
  *   `compact` was applied        ─►  free a piece in each event-loop turn, until all compacted history is freed
  *   every ten seconds, if leader ─►  if history exceeds its limits, propose a `compact`, which is a normal write
+ *   after many bytes, if leader  ─►  the same, because large values can fill a disk within seconds
  */
 import type { ChangePlace } from '../../kv/records/changes.ts';
 import { compactionDue } from '../../kv/history/compaction.ts';
 import type { HistoryKept } from '../../kv/history/compaction.ts';
-import type { Operation } from '../../kv/contract/operation.ts';
+import type { Operation, Revision } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
@@ -39,10 +40,21 @@ const DECIDE_EVERY_MS = 10_000;
  * take up space until their history is compacted.
  */
 const KEPT_WHEN_FULL_MS = 30_000;
+/** The revision is noted this many times for each `keptBytes` of writes. History exceeds that limit by one step. */
+const BYTE_MARKS = 8;
+/**
+ * History takes up to eight times its size on disk (measured): in three snapshots, the scratch file of values, and a log
+ * that grows with the snapshots. So it is limited to this share of the disk space above the reserve.
+ */
+const SHARE_OF_DISK = 1 / 8;
+/** A full disk leaves this much history, so that a watch that is a moment behind does not fail. */
+const KEPT_BYTES_MIN = 16 * 1_024 * 1_024;
 
 export interface HistoryTerms extends HistoryKept {
   /** Returns true while the cluster is short of space and refuses writes that increase the amount of data. */
   isFull(this: void): boolean;
+  /** Returns the free disk space above the reserve; Infinity if it is unknown. */
+  roomBytes(this: void): number;
 }
 
 interface HistoryKeeperParts {
@@ -58,6 +70,8 @@ export class HistoryKeeper {
   readonly #view: LeaderView;
   readonly #terms: HistoryTerms;
   readonly #propose: (operation: Operation) => void;
+  /** The revision after each step of applied bytes, oldest first. */
+  readonly #marks: { readonly bytes: number; readonly revision: Revision }[] = [];
   #decideAt: Millis;
   #appliedBytes = 0;
   #pieceAt: Millis = Number.POSITIVE_INFINITY;
@@ -86,11 +100,24 @@ export class HistoryKeeper {
     for (; freed === EVENTS_PER_TURN && dueEvents >= EVENTS_PER_TURN; dueEvents -= EVENTS_PER_TURN)
       freed = this.#machine.cleanUp(EVENTS_PER_TURN, told);
     this.#pieceAt = freed < EVENTS_PER_TURN ? Number.POSITIVE_INFINITY : now + PIECE_EVERY_MS;
-    if (!this.#view.isLeader || now < this.#decideAt) return;
+    const outgrown = this.#outgrown(appliedBytes);
+    if (!this.#view.isLeader) return;
+    if (outgrown > this.#machine.history.floor) this.#propose({ type: 'compact', revision: outgrown });
+    if (now < this.#decideAt) return;
     this.#decideAt = now + DECIDE_EVERY_MS;
     const { keptMs, keptRevisions, isFull } = this.#terms;
     const kept = { keptMs: isFull() ? Math.min(keptMs, KEPT_WHEN_FULL_MS) : keptMs, keptRevisions };
     const revision = compactionDue(this.#machine.history, kept);
     if (revision !== null) this.#propose({ type: 'compact', revision });
+  }
+
+  /** Notes the revision if a step of bytes is complete. Returns a revision that has just left `keptBytes`, or 0. */
+  #outgrown(bytes: number): Revision {
+    const { keptBytes: setting, roomBytes } = this.#terms;
+    const keptBytes = Math.min(setting, Math.max(KEPT_BYTES_MIN, SHARE_OF_DISK * roomBytes()));
+    if (bytes - (this.#marks.at(-1)?.bytes ?? -Infinity) < keptBytes / BYTE_MARKS) return 0;
+    this.#marks.push({ bytes, revision: this.#machine.revision });
+    const firstKept = this.#marks.findIndex((mark) => bytes - mark.bytes < keptBytes);
+    return this.#marks.splice(0, firstKept).at(-1)?.revision ?? 0;
   }
 }

@@ -10,7 +10,7 @@ import type { Restored } from '../snapshots/restore.ts';
 export interface CoreEffects
   extends Omit<
     LoopPorts,
-    'persist' | 'fetch' | 'lacks' | 'applied' | 'members' | 'explain' | 'audit' | 'requestBug'
+    'roomBytes' | 'persist' | 'fetch' | 'lacks' | 'applied' | 'members' | 'explain' | 'audit' | 'requestBug'
   > {
   members(change: MembersInForce): void;
   /**
@@ -23,6 +23,8 @@ export interface CoreEffects
    * must then replace its `NodeCore` with one that starts from the snapshot.
    */
   fetched(manifest: SnapshotManifest): void;
+  /** Called when `NodeCore.stalledMs` has changed to or from null. */
+  stalled(isStalled: boolean): void;
   /** Returns the free disk space at the last check, or null if it is unknown. */
   freeBytes(): number | null;
   /** Called when the leader `by` has proof that this node has lost log entries that it had acknowledged. */

@@ -26,11 +26,14 @@ import { SnapshotInstaller } from '../snapshots/installer.ts';
 import { type Restored, restoreState, stateOptions } from '../snapshots/restore.ts';
 
 export interface CoreLifecycleEffects
-  extends Omit<CoreEffects, 'fetched' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'> {
+  extends Omit<
+    CoreEffects,
+    'fetched' | 'stalled' | 'hasForgotten' | 'digested' | 'isInDoubt' | 'agreedIndex'
+  > {
   /** The client address of each connected peer. */
   readonly linked: ReadonlyMap<MemberId, string>;
   voters(): readonly MemberId[];
-  /** Called when a new core has been created, just before it starts. */
+  /** Called when a new core has been created, just before it starts, and when a stalled one serves again. */
   opened(): void;
   /**
    * Called when this node may have lost data that it had acknowledged, and the cluster has other nodes to get it from.
@@ -104,11 +107,18 @@ export class CoreLifecycle {
   }
 
   /**
-   * The `NodeCore` that serves requests. null at startup, while the core is being replaced, and while this node's state
-   * is known to differ from the majority's.
+   * The `NodeCore` that serves requests. null at startup, while the core is being replaced, while this node's state is
+   * known to differ from the majority's, and while its disk is stalled.
    */
   get core(): NodeCore | null {
-    return this.#guard.isQuarantined ? null : this.#core;
+    return this.#guard.isQuarantined || this.stalled !== null ? null : this.#core;
+  }
+
+  /** While this node's disk does not finish a write: a sentence that says so. Otherwise null. */
+  get stalled(): string | null {
+    const stalledMs = this.#core?.stalledMs ?? null;
+    if (stalledMs === null) return null;
+    return `a write to the disk of ${this.#settings.dataDir} has not finished for ${Math.floor(stalledMs / 1_000)} s`;
   }
 
   /** The Raft core, which also runs while this node's state is being repaired; null while the log is not open. */
@@ -184,6 +194,16 @@ export class CoreLifecycle {
     for (const [peer, client] of this.#effects.linked) this.post({ type: 'peerUp', peer, client });
   }
 
+  /** Sends the clients to other nodes while the disk is stalled, because this node falls behind them. */
+  #stalled(isStalled: boolean): void {
+    if (!isStalled) {
+      this.#log.info({}, 'the disk has finished the write: this node serves again');
+      return this.#effects.opened();
+    }
+    this.#log.error({ code: 'IO_FAILED' }, `${this.stalled}: this node serves nothing until it has`);
+    this.#effects.interrupted();
+  }
+
   #send(peer: MemberId, message: PeerMessage): void {
     this.#effects.toPeer(peer, message);
     this.#effects.flush();
@@ -248,6 +268,7 @@ export class CoreLifecycle {
       effects: {
         ...this.#effects,
         fetched: (manifest) => this.#beginAnew(manifest),
+        stalled: (isStalled) => this.#stalled(isStalled),
         digested: this.#guard.digested,
         isInDoubt: () => this.#guard.isInDoubt,
         agreedIndex: () => this.#guard.status.agreedIndex,

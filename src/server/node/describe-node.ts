@@ -11,6 +11,7 @@ import { listOf, type MemberFacts } from '../cluster/cluster-members.ts';
 import { sharedSettings } from '../cluster/link-options.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { NodeSettings } from '../config/settings.ts';
+import { stallMsOf } from '../contract/core-tuning.ts';
 import type { NodeHost, RulesSource } from '../contract/host.ts';
 import { PACKAGE_VERSION } from '../contract/package-files.ts';
 import type { RecentEvents } from '../events/recent-events.ts';
@@ -96,7 +97,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     tables: core === null ? null : tablesStatus(core.machine),
     openRequests: core?.loop.openRequests ?? 0,
     connections: sources.connections,
-    members: members.map((member) => memberStatus(member, sources)),
+    members: members.map((member) => memberStatus(member, sources, now)),
     invited,
     recent: { syncs: syncs.status(now), wakes: wakes.status(now) },
     leaderChanges: sources.recentEvents.leaders.changes(now),
@@ -212,8 +213,10 @@ function heardMsAgo(raft: RaftStatus, now: Millis): Millis {
 
 function memberStatus(
   { id, member, peer, role }: MemberFacts,
-  { settings, peers }: StatusSources,
+  { settings, peers, life }: StatusSources,
+  now: Millis,
 ): MemberStatus {
+  const progress = life?.core?.raft.status().peers.find((each) => each.id === member);
   const self = id === settings.id;
   const client = peers?.clientOf(id) ?? null;
   return {
@@ -222,6 +225,7 @@ function memberStatus(
     peer,
     client: self ? formatEndpoint(settings.clientAdvertise) : (client ?? ''),
     linked: self || (member === null ? client !== null : peers?.linked.has(member) === true),
+    isStalled: client !== null && now - (progress?.progressAt ?? now) >= stallMsOf(settings),
   };
 }
 

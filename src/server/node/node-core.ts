@@ -7,13 +7,13 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Explain } from '../../raft/contract/explain.ts';
 import type { Write } from '../../raft/contract/io.ts';
 import { Raft } from '../../raft/raft.ts';
-import type { LogIndex, MemberId } from '../../raft/contract/types.ts';
+import type { LogIndex, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { LogStore, SnapshotStore } from '../../storage/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import type { Genesis, PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { BackgroundPace, HELPING, MAKING } from '../contract/background-pace.ts';
-import { coreTuning } from '../contract/core-tuning.ts';
+import { coreTuning, stallMsOf } from '../contract/core-tuning.ts';
 import type { RunningCore } from '../contract/core.ts';
 import { Deferred } from '../contract/deferred.ts';
 import { brokenInvariant, logsBugsTo } from '../contract/failures.ts';
@@ -65,6 +65,10 @@ export class NodeCore implements RunningCore {
   readonly #explain: Explain | undefined;
   readonly #trace: Explain | undefined;
   #writing: Promise<void> = Promise.resolve();
+  /** When the unfinished write to the log began; null if there is none. */
+  #writeBegunAt: Millis | null = null;
+  readonly #stallMs: Millis;
+  #isStalled = false;
   /** The commit index in the last write to the log. */
   #commitHint: LogIndex;
 
@@ -73,6 +77,7 @@ export class NodeCore implements RunningCore {
     const { log, restored } = stores;
     this.meters = new Meters(host.preciseNow, host.requests);
     this.#log = log;
+    this.#stallMs = stallMsOf(settings);
     this.#commitHint = log.recovered.commitHint;
     this.#clock = host.clock;
     this.#stored = stores.snapshots;
@@ -102,7 +107,7 @@ export class NodeCore implements RunningCore {
     this.loop = new NodeLoop({
       raft: this.raft,
       machine: this.machine,
-      ports: this.#ports(),
+      ports: this.#ports(settings),
       options: loopOptions(settings, genesis, stores, host, this.meters),
       now,
     });
@@ -131,6 +136,7 @@ export class NodeCore implements RunningCore {
       flush: () => {
         this.#flush();
         this.#turnSnapshots();
+        this.#watchWrite();
       },
       fatal: (error) => this.#effects.failed(brokenInvariant(error)),
     });
@@ -183,6 +189,27 @@ export class NodeCore implements RunningCore {
   /** True while this node needs a snapshot because the leader has compacted the entries that it lacks. */
   get isBehind(): boolean {
     return this.#snapshots.isBehind;
+  }
+
+  /**
+   * How long a write to the log has been unfinished, if the cluster has meanwhile gone on without this node; otherwise
+   * null. If all disks are slow, no node is stalled, because clients would gain nothing from another node.
+   */
+  get stalledMs(): Millis | null {
+    return this.#isStalled ? this.#clock.now() - (this.#writeBegunAt ?? this.#clock.now()) : null;
+  }
+
+  /** Called after each turn. A follower has one for each heartbeat, so this needs no timer. */
+  #watchWrite(): void {
+    let isStalled = this.#writeBegunAt !== null && this.#clock.now() - this.#writeBegunAt >= this.#stallMs;
+    if (isStalled && !this.#isStalled) {
+      const { leaderCommitted, durableIndex, role } = this.raft.status();
+      isStalled = role !== 'leader' && (leaderCommitted ?? 0) > durableIndex;
+    }
+    if (isStalled === this.#isStalled) return;
+    this.#isStalled = isStalled;
+    if (isStalled) this.post({ type: 'allClientsClosed' });
+    this.#effects.stalled(isStalled);
   }
 
   start(): void {
@@ -260,7 +287,7 @@ export class NodeCore implements RunningCore {
     return { last, term: this.raft.status().term, membership, membershipIndex, terms };
   }
 
-  #ports(): LoopPorts {
+  #ports({ diskReserveBytes }: NodeSettings): LoopPorts {
     return {
       persist: (write) => this.#persist(write),
       members: (change) => this.#effects.members(change),
@@ -274,6 +301,7 @@ export class NodeCore implements RunningCore {
       answerMemory: this.#effects.answerMemory,
       closeClient: (connection) => this.#effects.closeClient(connection),
       stopped: () => this.#effects.stopped(),
+      roomBytes: () => (this.#effects.freeBytes() ?? Infinity) - diskReserveBytes,
       applied: () => this.#turnSnapshots(),
       digested: this.#effects.digested,
       explain: this.#explain,
@@ -331,11 +359,13 @@ export class NodeCore implements RunningCore {
     this.#writing = written.promise;
     this.#commitHint = write.commitHint;
     const begunAt = this.#clock.now();
+    this.#writeBegunAt = begunAt;
     // Messages are sent before the local disk write starts, so that followers write at the same time.
     this.#flush();
     const before = this.meters.stages.enter('persist');
     this.#log.write(write, (error) => {
       written.resolve();
+      this.#writeBegunAt = null;
       if (error !== null) return this.#diskFailed(error);
       const now = this.#clock.now();
       this.meters.logWritten(now - begunAt, now);

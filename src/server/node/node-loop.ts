@@ -142,7 +142,11 @@ export class NodeLoop {
     this.#keeper = new HistoryKeeper({
       machine,
       view: this.#view,
-      terms: { ...options.history, isFull: () => this.space.refusal !== null },
+      terms: {
+        ...options.history,
+        isFull: () => this.space.refusal !== null,
+        roomBytes: () => ports.roomBytes(),
+      },
       propose: (operation) => this.#writes.proposeOwn(operation),
       now,
     });
@@ -196,6 +200,8 @@ export class NodeLoop {
         return this.#clients.receive(event.connection, event.messages, this.#leaderless.refusal(now), now);
       case 'clientClosed':
         return this.#clients.closed(event.connection);
+      case 'allClientsClosed':
+        return this.#clients.allClosed();
       case 'clientSlow':
         return this.#clients.isSlow(event.connection, event.isSlow, now);
       case 'answersTaken':

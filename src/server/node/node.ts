@@ -143,12 +143,12 @@ export class RunningNode {
       machine: host,
       log: this.#log,
       node: {
-        post: (event) => this.core?.post(event),
+        post: (event) => this.#life?.post(event),
         keeper: () => this.core?.loop.space ?? null,
         fail: (error) => this.#fail(error),
       },
     });
-    const post = (event: LoopEvent): void => this.core?.post(event);
+    const post = (event: LoopEvent): void => this.#life?.post(event);
     const heap = host.openHeap?.() ?? null;
     this.#heap = heap === null ? null : new HeapWatch({ heap, clock: host.clock, log: this.#log, post });
     // Avoid an unhandled rejection if nothing awaits `ready`. The same error is reported through `failed`.
@@ -384,7 +384,7 @@ export class RunningNode {
 
   #waitingFor(): string {
     if (this.core !== null) return '';
-    const special = this.#forked ?? this.#life?.recovering ?? this.#disk.waitingFor;
+    const special = this.#forked ?? this.#life?.recovering ?? this.#life?.stalled ?? this.#disk.waitingFor;
     return special ?? this.#peers?.waitingFor ?? 'opening the data directory';
   }
 
@@ -410,6 +410,7 @@ export class RunningNode {
   get #condition(): NodeCondition {
     const waitingFor = this.#waitingFor();
     if (this.#forked !== null) return { phase: 'forked', waitingFor };
+    if ((this.#life?.stalled ?? null) !== null) return { phase: 'stalled', waitingFor };
     return { phase: this.#recovering === null ? this.#phase : 'recovering', waitingFor };
   }
 

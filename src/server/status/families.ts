@@ -29,7 +29,14 @@ interface Row {
   readonly value: (sources: MetricSources) => number | readonly Sample[];
 }
 
-const PHASES: readonly NodeStatus['phase'][] = ['starting', 'recovering', 'forked', 'serving', 'stopping'];
+const PHASES: readonly NodeStatus['phase'][] = [
+  'starting',
+  'recovering',
+  'forked',
+  'stalled',
+  'serving',
+  'stopping',
+];
 
 /**
  * Error codes whose counters are exported as 0 from the start. Prometheus cannot see the increase of a counter that
@@ -159,7 +166,7 @@ export const METRICS: readonly Row[] = [
   {
     name: 'quorate_spare_voters',
     type: 'gauge',
-    help: 'Connected voters that can fail without the leader losing its majority. Only the leader reports it.',
+    help: 'Working voters that can fail without the leader losing its majority. Only the leader reports it.',
     value: ({ status }) => (status.role === 'leader' ? spareVoters(status) : []),
   },
   {
@@ -331,7 +338,9 @@ export function nodeFamilies(sources: MetricSources): readonly Family[] {
 
 function spareVoters({ members }: NodeStatus): number {
   const voters = members.filter(({ role }) => role === 'voter');
-  return voters.filter(({ linked }) => linked).length - Math.floor(voters.length / 2) - 1;
+  return (
+    voters.filter(({ linked, isStalled }) => linked && !isStalled).length - Math.floor(voters.length / 2) - 1
+  );
 }
 
 function tableSamples({ tables }: NodeStatus, value: (use: TableUse) => number): readonly Sample[] {

@@ -207,12 +207,13 @@ export function observingTap(
   member: () => MemberId,
   observe: Surroundings['observe'],
   look: {
-    digest(): string;
+    /** null while the node serves nothing, for example because its disk is stalled. */
+    digest(): string | null;
     status(): Extract<Observation, { type: 'turned' }>['status'] | null;
   },
 ): LoopTap {
   return {
-    restored: (last) => observe({ type: 'restored', node: member(), last, digest: look.digest() }),
+    restored: (last) => observe({ type: 'restored', node: member(), last, digest: look.digest() ?? '' }),
     drained: ({ messages, persist }: Output) => {
       const node = member();
       for (const message of messages) observe({ type: 'sent', node, message });

@@ -207,7 +207,7 @@ export class SimulatedNode {
         this.hasOpened = true;
       },
       tap: observingTap(() => this.member, observe, {
-        digest: () => this.running?.core?.machine.digest() ?? '',
+        digest: () => this.running?.core?.machine.digest() ?? null,
         status: () => {
           if (!this.#stopping) self.promising = false;
           return this.running?.core?.raft.status() ?? null;

@@ -209,6 +209,7 @@ export class SimulatedServer {
       closeClient: () => {
         throw new Error('no client misbehaves');
       },
+      roomBytes: () => Infinity,
       stopped: () => this.#later(0, () => this.#world.stopped(this.id)),
     };
   }
@@ -245,7 +246,7 @@ export class SimulatedServer {
       limits: LIMITS,
       ...CORE_LIMITS,
       stepsPerTurn: 2,
-      history: { keptMs: 60_000, keptRevisions: 20 },
+      history: { keptMs: 60_000, keptRevisions: 20, keptBytes: Infinity },
       clusterTimeMs,
       restored: { index: 0, term: 0 },
       heartbeatMs: HEARTBEAT_MS,

@@ -130,7 +130,9 @@ static void die(void) {
 static int sync_file(int file, int (*real)(int)) {
   int dies = __atomic_add_fetch(&orders->begun, 1, __ATOMIC_SEQ_CST) == orders->dies_at;
   if (dies && !orders->dies_after) die();
-  if (orders->stall_ms > 0) usleep((useconds_t)orders->stall_ms * 1000);
+  /* Sleep in steps, so that a long stall ends when the order is withdrawn. */
+  for (int32_t slept_ms = 0, left_ms; (left_ms = orders->stall_ms - slept_ms) > 0; slept_ms += 100)
+    usleep((useconds_t)(left_ms < 100 ? left_ms : 100) * 1000);
   if (orders->sync == SYNC_FAILS) { errno = EIO; return -1; }
   if (orders->sync == SYNC_LIES) return 0;
   struct stat before;

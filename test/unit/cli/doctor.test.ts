@@ -115,6 +115,7 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['state-undecided'],
       {},
     ],
+    ['a stalled disk', { n2: { phase: 'stalled' } }, ['quorum-at-risk n2', 'disk-stalled n2'], {}],
     [
       'a fork of the history',
       {

@@ -27,7 +27,7 @@ const LEADER: Status = {
 
 function follower(id: string, but: Partial<PeerStatus> = {}): PeerStatus {
   const healthy = { state: 'replicate', match: 5_000, next: 5_001, inFlight: 0, linkUp: true } as const;
-  return { id: asMemberId(id), ...healthy, contactAt: NOW - 50, ...but };
+  return { id: asMemberId(id), ...healthy, contactAt: NOW - 50, progressAt: 0, ...but };
 }
 
 describe('a fault drill', () => {

@@ -29,6 +29,8 @@ function written(revisions: number): StateMachine {
   return machine;
 }
 
+const NO_BYTE_LIMIT = { keptBytes: Infinity, roomBytes: () => Infinity };
+
 function viewOf(leads: boolean): LeaderView {
   const view = new LeaderView(N1, 0);
   view.update(
@@ -43,7 +45,7 @@ test('expired history is removed in limited steps per turn, and the loop sleeps 
   const keeper = new HistoryKeeper({
     machine,
     view: viewOf(false),
-    terms: { keptMs: 1, keptRevisions: 1, isFull: () => false },
+    terms: { keptMs: 1, keptRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
     propose: () => expect.unreachable('a follower decides nothing'),
     now: 0,
   });
@@ -63,7 +65,7 @@ test('a node that applies much log in a turn frees as much more of the expired h
   const keeper = new HistoryKeeper({
     machine,
     view: viewOf(false),
-    terms: { keptMs: 1, keptRevisions: 1, isFull: () => false },
+    terms: { keptMs: 1, keptRevisions: 1, isFull: () => false, ...NO_BYTE_LIMIT },
     propose: () => expect.unreachable('a follower decides nothing'),
     now: 0,
   });
@@ -117,7 +119,7 @@ test('the leader compacts the history every ten seconds to the configured length
   for (const leads of [true, false]) {
     const proposed: Operation[] = [];
     const machine = written(100);
-    const kept = { keptMs: 3_600_000, keptRevisions: 30, isFull: () => false };
+    const kept = { keptMs: 3_600_000, keptRevisions: 30, isFull: () => false, ...NO_BYTE_LIMIT };
     const keeper = new HistoryKeeper({
       machine,
       view: viewOf(leads),
@@ -131,6 +133,34 @@ test('the leader compacts the history every ten seconds to the configured length
   }
 });
 
+const WRITE_BYTES = 512 * 1_024;
+
+test.each([
+  ['its limit of bytes', true, { keptBytes: 80 * WRITE_BYTES }, [80, 89]],
+  ['an eighth of the room on the disk', true, { roomBytes: () => 640 * WRITE_BYTES }, [80, 89]],
+  ['16 MiB on a full disk', true, { roomBytes: () => -1 }, [32, 35]],
+  ['everything, if the node does not lead', false, { keptBytes: 80 * WRITE_BYTES }, [101, 400]],
+])('while large values are written, history spans %s', (_name, leads, limit, expected) => {
+  const machine = written(0);
+  const terms = {
+    keptMs: 3_600_000,
+    keptRevisions: 1_000,
+    isFull: () => false,
+    ...NO_BYTE_LIMIT,
+    ...limit,
+  };
+  const propose = (operation: Operation): void => apply(machine, operation);
+  const keeper = new HistoryKeeper({ machine, view: viewOf(leads), terms, propose, now: 0 });
+  const spans: number[] = [];
+  for (let write = 0; write < 400; write += 1) {
+    keeper.turn(0, Infinity, write * WRITE_BYTES);
+    spans.push(machine.revision - machine.history.floor);
+    apply(machine, { type: 'increment', key: KEY, by: 1n });
+  }
+  const later = spans.slice(100);
+  expect([Math.min(...later), Math.max(...later)]).toEqual(expected);
+});
+
 test.each([
   ['an hour', false, 3_600_000],
   ['half a minute while disks are full', true, 30_000],
@@ -138,7 +168,7 @@ test.each([
   'without further writes, the whole history is removed after %s, including the last replaced values',
   (_, isFull, afterMs) => {
     const machine = written(10);
-    const kept = { keptMs: 3_600_000, keptRevisions: 1_000, isFull: () => isFull };
+    const kept = { keptMs: 3_600_000, keptRevisions: 1_000, isFull: () => isFull, ...NO_BYTE_LIMIT };
     const propose = (operation: Operation): void => apply(machine, operation);
     const keeper = new HistoryKeeper({ machine, view: viewOf(true), terms: kept, propose, now: 0 });
     const floors: number[] = [];

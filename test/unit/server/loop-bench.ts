@@ -114,6 +114,7 @@ export class Bench {
       answerMemory: NEVER_FULL,
       toClient: (_connection, message) => this.toClient.push(message),
       closeClient: (connection) => this.closed.push(connection),
+      roomBytes: () => Infinity,
       stopped: () => {
         this.stopped = true;
       },
@@ -129,7 +130,7 @@ export class Bench {
         limits: { ...DEFAULT_LIMITS, callerWeights },
         ...CORE_LIMITS,
         stepsPerTurn,
-        history: { keptMs: 3_600_000, keptRevisions: 3 },
+        history: { keptMs: 3_600_000, keptRevisions: 3, keptBytes: Infinity },
         clusterTimeMs: 0,
         restored: { index: 0, term: 0 },
         heartbeatMs: HEARTBEAT_MS,

@@ -1,0 +1,53 @@
+/**
+ * @module-tag cc
+ * @module-tag long
+ */
+import { expect, test } from 'vitest';
+
+import { waitFor } from '../../scripts/support/wait-for.mjs';
+import { quorate } from '../cli/cli-process.ts';
+import { caughtUp, stateOf } from '../support/agreement.ts';
+import { type LocalNode, startCluster } from '../support/cluster.ts';
+import { withFaults } from '../support/faults/with-faults.ts';
+
+const LONGER_THAN_THE_TEST_MS = 600_000;
+
+test('a follower whose syncs do not return is unhealthy, its watches move, and it serves again when they return', async () => {
+  await using cluster = await startCluster(withFaults());
+  const [leader, [stalled]] = [await cluster.leader(), await cluster.followers()];
+  if (stalled === undefined) expect.unreachable('there are followers');
+  const writer = await cluster.connect({ only: [leader] });
+  const reader = await cluster.connect({ only: [stalled] });
+  const { revision } = await writer.put('key', '0');
+  const watch = reader.watch('key', { from: revision + 1 })[Symbol.asyncIterator]();
+  await writer.put('key', '1');
+  await watch.next();
+
+  await cluster.stallSync(stalled, LONGER_THAN_THE_TEST_MS);
+  await writer.put('key', '2');
+  await waitFor('it reports the stall', async () =>
+    (await stalled.status()).phase === 'stalled' ? true : undefined,
+  );
+  await waitFor('the leader has no spare voter', async () =>
+    (await get(leader, '/metrics')).includes('\nquorate_spare_voters 0\n') ? true : undefined,
+  );
+  expect((await fetch(`http://${stalled.client}/readyz`)).status).toBe(503);
+  const check = await quorate(['status', '--check', '--endpoints', cluster.endpoints]);
+  expect(check.out + check.err).toContain(`${stalled.id} is stalled: a write to the disk`);
+  expect(check.code).not.toBe(0);
+  expect((await stalled.status()).connections).toBe(0);
+
+  await cluster.heal();
+  await waitFor('it serves', async () => ((await stalled.status()).phase === 'serving' ? true : undefined));
+  await writer.put('key', '3');
+  expect([(await watch.next()).value, (await watch.next()).value]).toMatchObject([
+    { revision: revision + 2 },
+    { revision: revision + 3 },
+  ]);
+  await watch.return?.();
+  expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
+});
+
+async function get({ client }: LocalNode, path: string): Promise<string> {
+  return await (await fetch(`http://${client}${path}`)).text();
+}
