@@ -10,8 +10,8 @@ import { quorate } from './cli-process.ts';
 
 const PATIENCE_MS = 60_000;
 const STALL_MS = 500;
-/** Tests run on a busy machine, so this finding is expected and ignored. */
-const OF_A_BUSY_MACHINE = /^loop-slow/u;
+/** Tests run on a busy machine and on any supported Node.js, so these findings are expected and ignored. */
+const OF_THIS_MACHINE = /^(?:loop-slow|nodejs-outdated)/u;
 
 interface Told {
   readonly code: number | null;
@@ -26,7 +26,7 @@ async function doctor({ nodes }: Cluster): Promise<Told> {
     const { cause, nodes: ids }: { cause: string; nodes: readonly string[] } = JSON.parse(line);
     return [cause, ...ids].join(' ');
   });
-  return { code, causes: causes.filter((cause) => !OF_A_BUSY_MACHINE.test(cause)) };
+  return { code, causes: causes.filter((cause) => !OF_THIS_MACHINE.test(cause)) };
 }
 
 /**

@@ -116,6 +116,10 @@ export const CAUSES = {
     level: 'note',
     meaning: 'Any program that reaches a port can read and write everything (insecure).',
   },
+  'nodejs-outdated': {
+    level: 'note',
+    meaning: 'A node runs on a Node.js that gets no more security fixes.',
+  },
   'backup-overdue': { level: 'note', meaning: 'No snapshot was saved for a long time.' },
   'one-node': { level: 'note', meaning: 'A cluster of one node tolerates no failure.' },
   'on-loopback': {

@@ -16,6 +16,7 @@ const useSchema = v.object({
 
 const factsSchema = v.object({
   version: v.string(),
+  nodejs: v.nullish(v.string(), null),
   isBehind: v.boolean(),
   uptimeMs: v.number(),
   insecure: v.boolean(),

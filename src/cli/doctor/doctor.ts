@@ -12,6 +12,7 @@ import { accessRules, backups, exposure, machines, settings, versions } from './
 import { links } from './links.ts';
 import { clocks, memory, space, speed } from './machines.ts';
 import { forked, joining, missing, quorum, unfit, wrongStates } from './members.ts';
+import { nodejs } from './nodejs.ts';
 import { type ClusterFacts, patientOf } from './cluster-facts.ts';
 import { crowds, fences } from './tables.ts';
 import { threshold } from './thresholds.ts';
@@ -34,6 +35,7 @@ const CHECKS: readonly ((patient: ClusterFacts) => readonly Finding[])[] = [
   accessRules,
   settings,
   versions,
+  nodejs,
   machines,
   exposure,
   backups,

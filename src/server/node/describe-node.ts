@@ -52,7 +52,7 @@ export interface StatusSources {
 
 /** When the node started, by the monotonic clock (`at`) and by the wall clock (`wallAt`). */
 export interface Start {
-  readonly machine: Pick<NodeHost, 'clock' | 'wallNow'>;
+  readonly machine: Pick<NodeHost, 'clock' | 'wallNow' | 'nodejs'>;
   readonly at: Millis;
   readonly wallAt: Millis;
 }
@@ -75,6 +75,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
   return {
     id: settings.id,
     version: PACKAGE_VERSION,
+    nodejs: started.machine.nodejs ?? null,
     level: levelOf(sources),
     phase: sources.phase,
     waitingFor: sources.waitingFor,

@@ -51,6 +51,7 @@ export const machineHost: NodeHost = {
   clock: machineClock,
   preciseNow: () => performance.now(),
   wallNow: () => Date.now(),
+  nodejs: process.versions.node,
   requests: channel('quorate.node.request'),
   randomBytes: stockOfRandomBytes(),
   openDirectory: (settings) =>

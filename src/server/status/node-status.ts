@@ -15,6 +15,8 @@ export type NodeCondition = Pick<NodeStatus, 'phase' | 'waitingFor'>;
 export interface NodeStatus {
   readonly id: string;
   readonly version: string;
+  /** The version of Node.js, such as `24.11.0`; null on a simulated machine. */
+  readonly nodejs: string | null;
   /**
    * The cluster's feature level: the oldest Quorate version that can run in the cluster (docs/storage.md). null until
    * this node is a member.

@@ -55,6 +55,10 @@ function merged(one: Case, other: Change): Case {
   return Object.fromEntries(Object.entries(one).map(([id, change]) => [id, { ...Object(change), ...other }]));
 }
 
+function on(day: string): Change {
+  return { wallClock: { nowMs: Date.parse(day), setByMs: 0 } };
+}
+
 function usedBy(caller: string, count: number): Change {
   return { count, max: 10_000, largest: { caller, count } };
 }
@@ -238,6 +242,18 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       {},
     ],
     ['an unfinished upgrade', { n3: { version: '1.10.0' } }, ['versions-differ n1 n2'], {}],
+    [
+      'a Node.js without security fixes',
+      merged(
+        { n1: { nodejs: '20.20.2' }, n2: { nodejs: '24.11.0' }, n3: { nodejs: '25.1.0' } },
+        on('2026-12-26'),
+      ),
+      ['nodejs-outdated n1', 'nodejs-outdated n3'],
+      merged(
+        { n1: { nodejs: '22.1.0' }, n2: { nodejs: '26.0.0' }, n3: { nodejs: '30.0.0' } },
+        on('2027-04-30'),
+      ),
+    ],
     ['one machine for all', onHosts('a', 'a', 'a'), ['one-machine n1 n2 n3'], onHosts('a', 'b', 'c')],
     ['one machine for most', onHosts('a', 'b', 'a'), ['one-machine n1 n3'], onHosts('a', 'b', 'c')],
     [
@@ -300,6 +316,10 @@ describe('the doctor reports no failure for learners, leaving nodes and removed 
 test('no overdue backup is reported while a node that may have made one is down', () => {
   const old = { backupMsAgo: null, uptimeMs: 8 * DAY_MS };
   expect(causesIn({ n1: old, n2: old, n3: GONE })).not.toContain('backup-overdue');
+});
+
+test('an old Node.js is only a note, so it does not change the exit code', () => {
+  expect(isAlarm({ cause: 'nodejs-outdated' })).toBe(false);
 });
 
 test('missing information from an older node causes no finding', () => {
