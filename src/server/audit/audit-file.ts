@@ -1,23 +1,33 @@
 /**
  * Writes the audit trail to a dedicated file. The file is opened for each batch of lines, so it may be renamed,
  * replaced or deleted at any time (logrotate with `create`). While the disk is slow or full, lines are buffered up to a
- * limit. Further lines are dropped and counted, and the node keeps running.
+ * limit. Further lines are dropped and counted for each caller, and the node keeps running. The limit depends on the
+ * line, so that a caller that floods the trail loses only its own writes and refusals:
+ *
+ *   a line                                        is dropped when this much waits
+ *   of a caller with more than 64 KiB waiting     4 MiB
+ *   of another caller                             6 MiB
+ *   about an administrative action                12 MiB. Long before, the node refuses such actions if they can come
+ *                                                 in bulk (audited-requests.ts)
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import type { AuditRecord } from '../contract/audit.ts';
 import { Deferred } from '../contract/deferred.ts';
 import type { Logger } from '../contract/logger.ts';
+import { tallyName } from './tally-name.ts';
 
 const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
 /** Without O_NONBLOCK, opening a named pipe would block a thread of Node.js until the pipe has a reader. */
 const APPEND = constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | constants.O_NONBLOCK;
 
-/** The maximum total size of lines that wait to be written. An empty buffer accepts one line of any size. */
 export const WAITING_BYTES_MAX = 4 * 1_024 * 1_024;
+const MODEST = { ownBytes: 64 * 1_024, waitingBytesMax: 1.5 * WAITING_BYTES_MAX };
+const ADMIN_WAITING_BYTES_MAX = 3 * WAITING_BYTES_MAX;
 const RETRY_MS: Millis = 1_000;
 const STOP_MS_MAX: Millis = 1_000;
 
@@ -30,16 +40,26 @@ export interface AuditFileOptions {
   readonly node: string;
 }
 
+/** The fields of a record that decide whether it may be dropped. */
+type Origin = Partial<Pick<AuditRecord, 'audit' | 'caller'>>;
+
+interface Line {
+  readonly bytes: Buffer;
+  /** The caller whose waiting bytes include this line, or `admin` for every administrative line. */
+  readonly owner: string;
+}
+
 export class AuditFile {
   readonly #path: string;
   readonly #options: AuditFileOptions;
-  readonly #lines: Buffer[] = [];
+  readonly #lines: Line[] = [];
   #waitingBytes = 0;
+  readonly #waitingBytesOf = new Map<string, number>();
   /** True if the last line in the file is incomplete, which happens after a full disk or a crash. */
   #isCut = false;
   #dropped = 0;
-  /** The number of audit records that were dropped and whose loss has not been noted in the audit file yet. */
-  #untold = 0;
+  /** For each caller, the number of dropped records whose loss has not been noted in the audit file yet. */
+  readonly #untold = new Map<string, number>();
   #fault: string | null = null;
   #isWriting = false;
   /** Resolves when the latest attempt to write to the audit file has succeeded or failed. */
@@ -70,30 +90,53 @@ export class AuditFile {
     return this.#dropped;
   }
 
-  write(record: object): void {
-    const line = this.#lineOf(record);
-    const isFull = this.#waitingBytes > 0 && this.#waitingBytes + line.length > WAITING_BYTES_MAX;
-    if (isFull) return this.#drop();
+  get adminWaitingBytes(): number {
+    return this.#waitingBytesOf.get('admin') ?? 0;
+  }
+
+  write(record: AuditRecord | (Origin & Readonly<Record<string, unknown>>)): void {
+    const { audit, caller = '*' } = record;
+    const line = { bytes: this.#encoded(record), owner: audit === 'admin' ? audit : caller };
+    if (this.#waitingBytes + line.bytes.length > this.#limitFor(line)) return this.#drop(caller);
     this.#push(line);
     if (this.#cancelRetry === null) this.#begin();
   }
 
-  #lineOf(record: object): Buffer {
+  #limitFor({ owner }: Line): number {
+    if (owner === 'admin') return ADMIN_WAITING_BYTES_MAX;
+    const isModest = (this.#waitingBytesOf.get(owner) ?? 0) <= MODEST.ownBytes;
+    return isModest ? MODEST.waitingBytesMax : WAITING_BYTES_MAX;
+  }
+
+  #encoded(record: object): Buffer {
     const time = new Date(this.#options.wallNow()).toISOString();
     return Buffer.from(`${JSON.stringify({ time, node: this.#options.node, ...record })}\n`);
   }
 
-  #push(line: Buffer): void {
+  #push(line: Line): void {
     this.#lines.push(line);
-    this.#waitingBytes += line.length;
+    this.#count(line.owner, line.bytes.length);
   }
 
-  #drop(): void {
+  #count(owner: string, bytes: number): void {
+    this.#waitingBytes += bytes;
+    const ownBytes = (this.#waitingBytesOf.get(owner) ?? 0) + bytes;
+    if (ownBytes === 0) this.#waitingBytesOf.delete(owner);
+    else this.#waitingBytesOf.set(owner, ownBytes);
+  }
+
+  #drop(caller: AuditRecord['caller']): void {
     this.#dropped += 1;
-    this.#untold += 1;
-    if (this.#untold > 1) return;
+    const name = tallyName(caller, this.#untold);
+    const before = this.#untold.get(name) ?? 0;
+    this.#untold.set(name, before + 1);
+    // Name the caller in the log at once, because the node may end before the file can be written again.
+    if (before > 0) return;
     const reason = this.#fault ?? 'the disk is too slow';
-    this.#options.log.error({ file: this.#path }, `records of the audit trail are dropped: ${reason}`);
+    this.#options.log.error(
+      { file: this.#path, caller: name },
+      `records of the audit trail are dropped: ${reason}`,
+    );
   }
 
   #begin(): void {
@@ -124,8 +167,8 @@ export class AuditFile {
     // Only the owner can change the mode. A file of another user keeps the mode that its owner has chosen.
     if ((mode & OTHERS) !== 0 && found.uid === process.geteuid?.()) await file.chmod(OWNER_ONLY);
     if (size === 0) this.#isCut = false;
-    const lines = this.#isCut ? [Buffer.from('\n'), ...this.#lines] : this.#lines;
-    const bytes = Buffer.concat(lines);
+    const lines = this.#lines.map((line) => line.bytes);
+    const bytes = Buffer.concat(this.#isCut ? [Buffer.from('\n'), ...lines] : lines);
     let written = 0;
     try {
       while (written < bytes.length) written += (await file.write(bytes, written)).bytesWritten;
@@ -143,11 +186,11 @@ export class AuditFile {
     if (bytes > 0) this.#isCut = false;
     let count = 0;
     for (const line of this.#lines) {
-      if (line.length > rest) break;
-      rest -= line.length;
+      if (line.bytes.length > rest) break;
+      rest -= line.bytes.length;
       count += 1;
     }
-    for (const line of this.#lines.splice(0, count)) this.#waitingBytes -= line.length;
+    for (const line of this.#lines.splice(0, count)) this.#count(line.owner, -line.bytes.length);
     if (rest > 0) this.#isCut = true;
   }
 
@@ -162,15 +205,17 @@ export class AuditFile {
     });
   }
 
-  /** Called after a successful write. If records were dropped, logs their number and also adds it to the audit file. */
+  /** Called after a successful write. If records were dropped, logs their number, and adds that of each caller to the audit file. */
   #recovered(): void {
     if (this.#fault !== null)
       this.#options.log.info({ file: this.#path }, 'writing to the audit trail has resumed');
     this.#fault = null;
-    if (this.#untold === 0) return;
-    this.#options.log.error({ file: this.#path, dropped: this.#untold }, 'the audit trail lacks records');
-    this.#push(this.#lineOf({ audit: 'dropped', count: this.#untold }));
-    this.#untold = 0;
+    if (this.#untold.size === 0) return;
+    const dropped = [...this.#untold.values()].reduce((sum, count) => sum + count, 0);
+    this.#options.log.error({ file: this.#path, dropped }, 'the audit trail lacks records');
+    for (const [caller, count] of this.#untold)
+      this.#push({ bytes: this.#encoded({ audit: 'dropped', caller, count }), owner: 'admin' });
+    this.#untold.clear();
   }
 
   /** Makes a last attempt to write the buffered lines, and waits at most a second for it. */

@@ -6,7 +6,7 @@
 import { unreachable } from '../../kv/contract/assert.ts';
 import { isSameOwner } from '../../kv/contract/caller.ts';
 import { textRange } from '../../kv/tables/key-text.ts';
-import type { Bytes, Operation, Reply } from '../../kv/contract/operation.ts';
+import type { Operation, Reply } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeAcknowledged, kindOf } from '../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE } from '../../wire/log/envelope.ts';
@@ -17,8 +17,9 @@ import { prefixRange } from '../../wire/keys/ranges.ts';
 import type { KeyRanges } from '../authorization/key-ranges.ts';
 import { type Need, needsOf } from '../authorization/needs.ts';
 import { keysText } from '../config/keys-text.ts';
-import type { AuditRecord } from '../contract/audit.ts';
+import type { AuditRecord, LoopAudit } from '../contract/audit.ts';
 import type { ClientRequest, WriteRequest } from '../contract/requests.ts';
+import { lineKeys } from './line-keys.ts';
 
 /** The sender of a request. `address` is missing if the node itself sent the request. */
 export interface AuditedSender extends Pick<AuditRecord, 'address'> {
@@ -39,22 +40,27 @@ interface Refusal {
   readonly missing?: Need | null;
 }
 
-type Subject = Pick<Action, 'audit' | 'keys' | 'target' | 'isDoubtful'>;
+type Subject = Pick<Action, 'audit' | 'keys' | 'keysOmitted' | 'target' | 'isDoubtful'>;
+
+/**
+ * The most bytes of administrative records that may wait, for their outcome or for the file. One frame can have
+ * thousands of administrative writes, and their records must not be dropped, so further ones are refused.
+ */
+const ADMIN_BACKLOG_BYTES_MAX = 2 * 1_024 * 1_024;
+/** The size of a line apart from its keys. */
+const LINE_BYTES = 256;
 
 export class AuditedRequests {
-  readonly #record: (record: AuditRecord) => void;
+  readonly #trail: LoopAudit;
   readonly #machine: Pick<StateMachine, 'leaseOwner'>;
   readonly #writes: KeyRanges | null;
   /** The audited writes that have not been answered yet. */
   readonly #open = new Map<ClientRequest, Action>();
+  #openAdminBytes = 0;
 
   /** `writes` is the set of keys whose writes are audited, or null if no keys are selected. */
-  constructor(
-    record: (record: AuditRecord) => void,
-    machine: Pick<StateMachine, 'leaseOwner'>,
-    writes: KeyRanges | null,
-  ) {
-    this.#record = record;
+  constructor(trail: LoopAudit, machine: Pick<StateMachine, 'leaseOwner'>, writes: KeyRanges | null) {
+    this.#trail = trail;
     this.#machine = machine;
     this.#writes = writes;
   }
@@ -66,19 +72,36 @@ export class AuditedRequests {
   refused({ caller, address }: AuditedSender, operation: string, { code, missing = null }: Refusal): void {
     if (code !== 'PERMISSION_DENIED' && code !== 'SESSION_NOT_OWNED') return;
     const keys = missing !== null && 'keys' in missing ? { keys: [keysText(missing.keys)] } : {};
-    this.#record({ audit: 'refused', caller, address, operation, ...keys, outcome: 'not-applied', code });
+    this.#trail.record({
+      audit: 'refused',
+      caller,
+      address,
+      operation,
+      ...keys,
+      outcome: 'not-applied',
+      code,
+    });
   }
 
-  /** Starts to track a write if it must be audited. Call it before the write can enter the log. */
-  begins(request: WriteRequest, { address }: AuditedSender): void {
-    if (this.#writes === null && !AFFECTS_OTHERS.has(kindOf(request.operation) ?? 0)) return;
+  /**
+   * Starts to track a write if it must be audited. Call it before the write can enter the log. Returns false if the write
+   * must be refused, because it is administrative and the trail has no room for its record.
+   */
+  begins(request: WriteRequest, { address }: AuditedSender): boolean {
+    if (this.#writes === null && !AFFECTS_OTHERS.has(kindOf(request.operation) ?? 0)) return true;
     const decoded = decodeAcknowledged(request.operation, ANY_SIZE);
     if (!decoded.ok) throw new Error('the request was checked');
     const { operation } = decoded.value;
     const subject = this.#subjectOf(operation, request);
-    if (subject === null) return;
+    if (subject === null) return true;
+    const { adminWaitingBytes } = this.#trail;
+    if (subject.audit === 'admin' && adminWaitingBytes !== null) {
+      if (adminWaitingBytes + this.#openAdminBytes > ADMIN_BACKLOG_BYTES_MAX) return false;
+    }
+    this.#openAdminBytes += adminBytesOf(subject);
     const { caller } = request;
     this.#open.set(request, { ...subject, caller, address, operation: operation.type });
+    return true;
   }
 
   /** Records the outcome of an answered write. Returns false if the write is not audited. */
@@ -110,8 +133,9 @@ export class AuditedRequests {
     const action = this.#open.get(request);
     if (action === undefined) return;
     this.#open.delete(request);
+    this.#openAdminBytes -= adminBytesOf(action);
     const { isDoubtful = false, ...known } = action;
-    if (!isDoubtful || result.outcome !== 'not-applied') this.#record({ ...known, ...result });
+    if (!isDoubtful || result.outcome !== 'not-applied') this.#trail.record({ ...known, ...result });
   }
 
   /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
@@ -126,7 +150,7 @@ export class AuditedRequests {
         return { audit: 'admin', target: `revision ${operation.revision}` };
       case 'fenceSet':
       case 'fenceRemove':
-        return { audit: 'admin', keys: [prefixText(operation.prefix)] };
+        return { audit: 'admin', ...lineKeys([textRange(prefixRange(operation.prefix))]) };
       case 'leaseRevoke':
         return this.#revocationOf(operation.id, request);
       case 'leaseGrant':
@@ -152,8 +176,7 @@ export class AuditedRequests {
     const written = needsOf(operation).flatMap((need) => (need.right === 'write' ? [need.keys] : []));
     const audited = written.filter((keys) => this.#writes?.touches(keys));
     if (audited.length === 0) return null;
-    // Keys are not truncated here, so that a long common prefix does not hide which key was written.
-    return { audit: 'write', keys: audited.map((keys) => keysText(keys, Number.POSITIVE_INFINITY)) };
+    return { audit: 'write', ...lineKeys(audited) };
   }
 
   /**
@@ -192,6 +215,6 @@ function outcomeWithoutAnswer(request: ClientRequest): Outcome {
   return request.kind === 'write' && request.mayApply ? 'unknown' : 'not-applied';
 }
 
-function prefixText(prefix: Bytes): string {
-  return keysText(textRange(prefixRange(prefix)), Number.POSITIVE_INFINITY);
+function adminBytesOf({ audit, keys = [] }: Subject): number {
+  return audit === 'admin' ? LINE_BYTES + Buffer.byteLength(JSON.stringify(keys)) : 0;
 }

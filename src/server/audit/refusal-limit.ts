@@ -6,12 +6,11 @@
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 import type { AuditRecord } from '../contract/audit.ts';
+import { tallyName } from './tally-name.ts';
 
 export const INTERVAL_MS: Millis = 60_000;
 /** The maximum number of refused requests per caller and minute that each get an audit record of their own. */
 export const RECORDED_MAX = 10;
-/** The maximum number of callers that are tracked separately. All further callers are counted together as `*`. */
-const CALLERS_MAX = 1_000;
 
 interface Refusals {
   recorded: number;
@@ -42,8 +41,7 @@ export class RefusalLimit {
   }
 
   #refusalsOf(refusal: AuditRecord): Refusals {
-    const caller =
-      this.#callers.has(refusal.caller) || this.#callers.size < CALLERS_MAX ? refusal.caller : '*';
+    const caller = tallyName(refusal.caller, this.#callers);
     const known = this.#callers.get(caller);
     if (known !== undefined) return known;
     const refusals = { recorded: 0, omitted: 0, last: refusal };

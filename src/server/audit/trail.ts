@@ -35,6 +35,10 @@ class AuditTrail implements Audit {
     return this.#file?.dropped ?? 0;
   }
 
+  get adminWaitingBytes(): number | null {
+    return this.#file?.adminWaitingBytes ?? null;
+  }
+
   record(record: AuditRecord): void {
     if (record.audit === 'refused') this.#refusals.take(record);
     else this.#write(record);

@@ -66,6 +66,9 @@ interface ClientConnectionsOptions
  */
 const BYTES_PER_RECORD = 768;
 
+const TRAIL_IS_BEHIND =
+  'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
+
 const NO_LEASE: AnyQueryResult = { type: 'leaseInspect', lease: null, keys: [] };
 
 interface ConnectedClient extends Sender {
@@ -289,8 +292,9 @@ export class ClientConnections {
       message,
       now,
     );
+    if (this.#audit?.begins(request, sender) === false)
+      return this.#send(connection, message.id, 'OVERLOADED', TRAIL_IS_BEHIND, 'not-applied');
     this.#requests.add(request);
-    this.#audit?.begins(request, sender);
     this.#writes.route(request);
   }
 

@@ -69,7 +69,7 @@ function wordOf(key: Bytes, lengthMax: number): string {
   const text = isUtf8(key)
     ? Buffer.from(key).toString('utf8')
     : `${BASE64}${Buffer.from(key).toString('base64')}`;
-  const word = !isUtf8(key) || isPlain(text) ? text : JSON.stringify(text);
+  const word = !isUtf8(key) || isPlain(text) ? text : JSON.stringify(text.slice(0, lengthMax));
   return word.length <= lengthMax ? word : `${word.slice(0, lengthMax)}…`;
 }
 

@@ -16,6 +16,8 @@ export interface AuditRecord {
   readonly operation: string;
   /** The affected keys, in the syntax of the access rules: `config/db` or `config/*`. */
   readonly keys?: readonly string[];
+  /** The number of further keys, for which the record has no room. */
+  readonly keysOmitted?: number;
   /** The target of an operation that does not act on keys: a member, a lease or a revision. */
   readonly target?: string;
   readonly outcome: Outcome;
@@ -29,6 +31,11 @@ export interface Audit {
   record(record: AuditRecord): void;
   /** The number of records that were lost, because their file could not be written fast enough. */
   readonly dropped: number;
+  /** The size of the administrative records that wait for their file; null if the records go to the log at once. */
+  readonly adminWaitingBytes: number | null;
   /** Flushes the buffered records. Resolves when they are written, or after a second at the latest. */
   stop(): Promise<void>;
 }
+
+/** What the node's event loop needs of the audit trail. */
+export type LoopAudit = Pick<Audit, 'record' | 'adminWaitingBytes'>;

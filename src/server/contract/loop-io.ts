@@ -12,7 +12,7 @@ import type { AccessRules } from '../authorization/access-rules.ts';
 import type { KeyRanges } from '../authorization/key-ranges.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { Meters } from '../metrics/meters.ts';
-import type { AuditRecord } from './audit.ts';
+import type { LoopAudit } from './audit.ts';
 import type { LoopTap } from './host.ts';
 
 /** Identifies a client connection. Ids are assigned outside of the loop, and never reused within one process. */
@@ -102,8 +102,8 @@ export interface LoopPorts {
   applied(): void;
   /** Called with the digest of the state after each log entry at which the nodes compare their digests. */
   readonly digested: (at: Position, digest: string) => void;
-  /** Adds a record to the audit trail. Missing if the node has no audit trail. */
-  readonly audit?: ((record: AuditRecord) => void) | undefined;
+  /** The audit trail. Missing if the node has none. */
+  readonly audit?: LoopAudit | undefined;
   /** Logs an exception that has failed one request, and has not stopped the node. */
   readonly requestBug?: ((error: unknown) => void) | undefined;
   /** Logs the reason for a decision. Missing unless the log level is `debug` or `trace`. */

@@ -83,8 +83,7 @@ export class NodeCore implements RunningCore {
     this.#stored = stores.snapshots;
     this.#effects = effects;
     this.#tap = host.tap;
-    const { audit } = host;
-    this.#audit = audit === undefined ? undefined : (record) => audit.record(record);
+    this.#audit = host.audit;
     this.#requestBug = logsBugsTo(logger);
     this.#explain = explainAt('debug', logger);
     this.#trace = explainAt('trace', logger);

@@ -56,6 +56,7 @@ export class Bench {
   readonly toPeer: PeerMessage[] = [];
   readonly toClient: ServerMessage[] = [];
   readonly audited: AuditRecord[] = [];
+  readonly trail = { record: (record: AuditRecord) => void this.audited.push(record), adminWaitingBytes: 0 };
   /** Clients whose connection the loop has closed. */
   readonly closed: ConnectionId[] = [];
   readonly writes: Write[] = [];
@@ -118,7 +119,7 @@ export class Bench {
       stopped: () => {
         this.stopped = true;
       },
-      audit: (record) => this.audited.push(record),
+      audit: this.trail,
     };
     this.loop = new NodeLoop({
       raft: this.raft,

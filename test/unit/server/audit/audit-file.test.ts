@@ -79,6 +79,23 @@ test('while the file cannot be written, a limited number of records is kept and 
   await trail.stop();
 });
 
+test('a caller that floods the trail loses only its own writes, and the trail names it', async () => {
+  const file = path.join(folder, 'audit.log');
+  const trail = await openAt(file);
+  const keys = ['x'.repeat(8_000)];
+  for (let count = 0; count < 2_000; count += 1) trail.write({ audit: 'write', caller: 'token:flood', keys });
+  const { dropped } = trail;
+  trail.write({ audit: 'admin', caller: 'token:flood', keys });
+  trail.write({ audit: 'write', caller: 'token:other', keys });
+  await trail.stop();
+  expect((await recordsIn(file)).slice(-3)).toMatchObject([
+    { audit: 'admin', caller: 'token:flood' },
+    { audit: 'write', caller: 'token:other' },
+    { audit: 'dropped', caller: 'token:flood', count: dropped },
+  ]);
+  expect(trail.adminWaitingBytes).toBe(0);
+});
+
 test('a line that was truncated by a crash does not merge with the next one', async () => {
   const file = path.join(folder, 'audit.log');
   await writeFile(file, '{"count":1}\n{"cou');

@@ -49,7 +49,8 @@ class Node {
   do(by: typeof OPS, operation: Operation): readonly AuditRecord[] {
     const before = this.bench.audited.length;
     this.say(by, write((this.#id += 1), operation));
-    this.bench.settle(600);
+    // A large transaction is applied in several turns.
+    for (let turns = 0; turns < 100; turns += 1) this.bench.settle(600);
     return this.bench.audited.slice(before);
   }
 }
@@ -177,5 +178,50 @@ describe('writes', () => {
     expect(node.do(OPS, { type: 'txn', when: [], do: steps, otherwise: [] })).toMatchObject([
       { operation: 'txn', keys: ['builds/1', long], outcome: 'applied' },
     ]);
+  });
+});
+
+const longKey = (place: number): string => `builds/${place}${'\u0001'.repeat(4_000)}`;
+const bytesOf = (records: readonly AuditRecord[]): number => Buffer.byteLength(JSON.stringify(records));
+const puts = (keys: readonly string[]): readonly TxnStep[] =>
+  keys.map((key) => ({
+    type: 'put',
+    key: bytes(key),
+    value: bytes(''),
+    conditions: [],
+    returnPrevious: false,
+  }));
+
+describe('a line of the audit trail', () => {
+  it('has a bounded size, and shows a short key among 188 long ones', () => {
+    const keys = Array.from({ length: 94 }, (_, place) => longKey(place));
+    const [first, second] = [puts([...keys, 'builds/short']), puts(keys)];
+    const records = new Node(['*']).do(APP, { type: 'txn', when: [], do: first, otherwise: second });
+    expect(bytesOf(records)).toBeLessThan(9 * 1_024);
+    expect(records[0]?.keys).toHaveLength(189);
+    expect(records[0]?.keys).toContain('builds/short');
+  });
+
+  it('counts the keys of nested transactions for which it has no room', () => {
+    const steps = puts(Array.from({ length: 100 }, (_, place) => `builds/${place}${'é'.repeat(50)}`));
+    const inner = { type: 'txn', when: [], do: steps, otherwise: steps } as const;
+    const records = new Node(['*']).do(APP, { type: 'txn', when: [], do: [inner], otherwise: [inner] });
+    expect(bytesOf(records)).toBeLessThan(9 * 1_024);
+    expect((records[0]?.keys?.length ?? 0) + (records[0]?.keysOmitted ?? Number.NaN)).toBe(400);
+  });
+
+  it('has a bounded size for a fence, too', () => {
+    const records = new Node().do(OPS, { type: 'fenceRemove', prefix: bytes(longKey(0)) });
+    expect(records).toHaveLength(1);
+    expect(bytesOf(records)).toBeLessThan(9 * 1_024);
+  });
+
+  it('is never dropped for an administrative write: the write is refused while too many lines wait', () => {
+    const node = new Node(['*']);
+    node.bench.trail.adminWaitingBytes = 3 * 1_024 * 1_024;
+    expect(node.do(OPS, compact(1))).toEqual([]);
+    expect(node.do(OPS, put('a', ''))).toMatchObject([{ outcome: 'applied' }]);
+    node.bench.trail.adminWaitingBytes = 0;
+    expect(node.do(OPS, compact(1))).toMatchObject([{ audit: 'admin' }]);
   });
 });

@@ -30,3 +30,11 @@ test('refusals of ten thousand callers produce a limited number of audit records
   limit.end();
   expect(records.at(-1)).toEqual({ ...refusal('cert:app'), caller: '*', count: 9_000 - RECORDED_MAX });
 });
+
+test('a caller with a certificate cannot hide its refusals among thousands of addresses', () => {
+  const records: AuditRecord[] = [];
+  const limit = new RefusalLimit(new ManualClock(), (record) => records.push(record));
+  for (let count = 0; count < 2_000; count += 1) limit.take(refusal(`address:${count}`));
+  limit.take(refusal('cert:app'));
+  expect(records.at(-1)).toEqual(refusal('cert:app'));
+});
