@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 
 const [DATA, HEADERS, SETTINGS, WINDOW_UPDATE] = [0, 1, 4, 8];
-const [END_STREAM, END_HEADERS] = [1, 4];
+const [END_STREAM, ACK, END_HEADERS] = [1, 1, 4];
+const FRAME_BYTES = 16 * 1024;
 const FRAME_HEADER_BYTES = 9;
 /** `:method: POST` and `:scheme: http` in the static table of HPACK (RFC 7541). */
 const POST = Buffer.of(0x83, 0x86);
@@ -63,4 +64,33 @@ export async function repeatCalls({ address, localAddress, path, message, count,
   socket.write(frame(WINDOW_UPDATE, 0, 0, Buffer.of(0x7f, 0, 0, 0)));
   send();
   await once(socket, 'close').catch(() => {});
+}
+
+/**
+ * Opens a connection with `count` calls that never end, and reads whatever the node sends. Each call sends `body`, if
+ * given. Resolves when everything is sent or the node has closed the connection.
+ * @param {{ address: string, localAddress: string, method: string, path: string, count: number, body?: Buffer }} calls
+ */
+export async function beginCalls({ address, localAddress, method, path, count, body = Buffer.alloc(0) }) {
+  const [host = '', port] = address.split(':');
+  const socket = connect({ host, port: Number(port), localAddress }).on('error', () => {});
+  const headers = Buffer.concat([
+    literal(2, method),
+    POST.subarray(1),
+    literal(4, path),
+    literal(1, address),
+  ]);
+  /** @param {Uint8Array} data */
+  const send = async (data) => await new Promise((resolve) => void socket.write(data, resolve));
+  socket.resume().write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  socket.write(frame(SETTINGS, 0, 0, Buffer.alloc(0)));
+  // Accept the node's settings unseen, and with them its large flow-control window.
+  socket.write(frame(SETTINGS, ACK, 0, Buffer.alloc(0)));
+  for (let stream = 1; stream < 2 * count && !socket.destroyed; stream += 2) {
+    const frames = [frame(HEADERS, END_HEADERS, stream, headers)];
+    for (let at = 0; at < body.length; at += FRAME_BYTES)
+      frames.push(frame(DATA, 0, stream, body.subarray(at, at + FRAME_BYTES)));
+    await send(Buffer.concat(frames));
+  }
+  return socket;
 }

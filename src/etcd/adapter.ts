@@ -1,6 +1,7 @@
 /** Serves etcd clients on the node's client port, both gRPC calls over HTTP/2 and calls to the JSON gateway. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
+  constants,
   createServer,
   type Http2Server,
   type IncomingHttpHeaders,
@@ -10,12 +11,17 @@ import {
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import type { Caller } from '../kv/contract/caller.ts';
+import type { Clock } from '../transport/index.ts';
+import { ORDER_HEADER } from '../wire/versions.ts';
 import type { Call } from './contract/call.ts';
-import { refuseJson, serveJson } from './gateway/server.ts';
+import type { CallMeter, OpenAccount } from './contract/call-meter.ts';
+import { OPEN_GATEWAY_PATHS, OPEN_GRPC_PATHS } from './contract/open-paths.ts';
+import { jsonBytesMax, refuseJson, serveJson } from './gateway/server.ts';
 import { withoutScheme } from './grpc/authority.ts';
-import { PacedSocket } from './grpc/paced-socket.ts';
-import { refuse, serveGrpc } from './grpc/server.ts';
-import { etcdError } from './contract/status.ts';
+import { ANONYMOUS_REQUEST_BYTES_MAX, CALL_BYTES, GrpcConnection } from './grpc/connection.ts';
+import { HEADER_BYTES_MAX, PacedSocket } from './grpc/paced-socket.ts';
+import { abort, refuse, refuseMethod, serveGrpc } from './grpc/server.ts';
+import { EtcdError, etcdError, GRPC } from './contract/status.ts';
 import { Links } from './link/links.ts';
 import { SEVERAL, type TurnHost, Turns } from './link/turns.ts';
 import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
@@ -38,16 +44,34 @@ const KEEP_ALIVE_MS = 30_000;
 /** A client with unread responses is disconnected after its connection has been idle for this long. */
 const ANSWER_TIMEOUT_MS = 300_000;
 
+/** The only path of the JSON gateway that a web page may use without `ORDER_HEADER`, as it may use `GET /v1/kv`. */
+const PAGE_PATH = '/kv/range';
+const NOT_FOR_PAGES = `a request with an Origin needs the header "${ORDER_HEADER}: 1", which web pages cannot add`;
+
+interface AdapterHost extends TurnHost {
+  readonly schedule: Clock['schedule'];
+  readonly openAccount: OpenAccount;
+}
+
+/** An HTTP/2 connection, with what its calls need. */
+interface Served {
+  readonly socket: Socket;
+  readonly connection: GrpcConnection;
+  readonly admit: Admit;
+}
+
 export class EtcdAdapter {
   readonly #node: EtcdNode;
+  readonly #host: AdapterHost;
   readonly #requestBytesMax: number;
   readonly #server: Http2Server;
   readonly #turns: Turns;
   readonly #links: Links;
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
 
-  constructor(node: EtcdNode, host: TurnHost, requestBytesMax: number) {
+  constructor(node: EtcdNode, host: AdapterHost, requestBytesMax: number) {
     this.#node = node;
+    this.#host = host;
     this.#turns = new Turns(host);
     this.#links = new Links(this.#turns);
     this.#requestBytesMax = requestBytesMax;
@@ -61,8 +85,12 @@ export class EtcdAdapter {
     this.#server.on('sessionError', () => {});
   }
 
-  /** Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. */
-  serve(socket: Socket, admit: Admit): void {
+  /**
+   * Serves gRPC calls on a connection whose first bytes were the HTTP/2 connection preface. `owner` is the caller that
+   * the connection itself identifies; null if its calls have to bring tokens.
+   */
+  serve(socket: Socket, admit: Admit, owner: Caller | null): void {
+    if (socket.destroyed) return;
     // TCP keep-alive detects a client whose machine lost power and therefore never closed the connection.
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     socket.setNoDelay(true);
@@ -77,41 +105,87 @@ export class EtcdAdapter {
       if (!('code' in sender)) caller = caller === null || caller === sender.caller ? sender.caller : SEVERAL;
       return sender;
     };
+    const turn = async (): Promise<void> => await this.#turns.take(caller ?? address);
     this.#server.once('session', (session) => {
+      const { schedule, openAccount } = this.#host;
+      const connection = new GrpcConnection(socket, session, { schedule, openAccount, turn });
+      const served = { socket, connection, admit: admitAndNote };
+      connection.open(owner);
       this.#sessions.set(socket, session);
       session.setLocalWindowSize(WINDOW_BYTES);
-      session.on('stream', (stream, headers) => this.#answer(stream, headers, socket, admitAndNote));
+      session.on('stream', (stream, headers) => this.#opened(stream, headers, served));
       session.setTimeout(ANSWER_TIMEOUT_MS, () => {
         if (this.#links.isSlow(socket)) socket.destroy();
       });
     });
-    socket.once('close', () => this.#sessions.delete(socket));
-    this.#server.emit('connection', new PacedSocket(socket, () => this.#turns.take(caller ?? address)));
+    const paced = new PacedSocket(socket, turn);
+    const end = async (): Promise<void> => {
+      const session = this.#sessions.get(socket);
+      this.#sessions.delete(socket);
+      // Ending a thousand calls takes about 60 ms, and many connections can close at the same moment.
+      await turn();
+      session?.destroy();
+      paced.destroy();
+    };
+    socket.once('close', () => void end());
+    this.#server.emit('connection', paced);
   }
 
   /** Answers a request to the JSON gateway. */
   answer(request: IncomingMessage, response: ServerResponse, sender: Sender): void {
     const [path = ''] = (request.url ?? '').split('?');
-    const method = BY_GATEWAY_PATH.get(path.replace(/^\/v3(?:beta)?/u, ''));
+    const name = path.replace(/^\/v3(?:beta)?/u, '');
+    const method = BY_GATEWAY_PATH.get(name);
     if (method === undefined) return refuseJson(response, 404, 'Not Found');
     if (request.method !== 'POST') return refuseJson(response, 405, 'Method Not Allowed');
-    const call = this.#call(response, request.socket, sender, request.headers);
-    void serveJson(request, response, method, call, this.#requestBytesMax);
+    if (name !== PAGE_PATH && isFromPage(request.headers)) return refuseJson(response, 403, NOT_FOR_PAGES);
+    const { socket, headers } = request;
+    if (socket.destroyed) return;
+    const isAnonymous = this.#node.needsCredentials && OPEN_GATEWAY_PATHS.includes(path);
+    const account = this.#host.openAccount(isAnonymous ? null : sender.caller, () => socket.destroy());
+    const callBytes = CALL_BYTES + bytesOf(headers);
+    account.holds(callBytes);
+    void serveJson(request, response, method, this.#call(response, socket, sender, headers), {
+      bytesMax: isAnonymous ? ANONYMOUS_REQUEST_BYTES_MAX : jsonBytesMax(this.#requestBytesMax),
+      held: (bytes) => account.holds(callBytes + bytes),
+    }).finally(() => account.close());
   }
 
-  #answer(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket, admit: Admit): void {
+  #opened(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, served: Served): void {
     // Ignore stream errors: they mean that the client has disconnected or cancelled the call.
     stream.on('error', () => {});
+    const headerBytes = bytesOf(headers);
+    // A few bytes of compressed headers can stand for hundreds of kilobytes.
+    if (headerBytes > HEADER_BYTES_MAX || served.socket.destroyed) return void served.socket.destroy();
+    void served.connection.run(stream, headerBytes, (meter) => this.#answer(stream, headers, meter, served));
+  }
+
+  #answer(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    meter: CallMeter,
+    { socket, connection, admit }: Served,
+  ): void | Promise<void> {
+    if (headers[':method'] !== 'POST') return refuseMethod(stream);
     headers[':authority'] &&= withoutScheme(headers[':authority']);
     const sender = admit(headers);
     if ('code' in sender) return refuse(stream, sender);
+    if (isFromPage(headers)) return refuse(stream, new EtcdError(GRPC.PERMISSION_DENIED, NOT_FOR_PAGES));
+    const path = headers[':path'] ?? '';
+    const method = BY_GRPC_PATH.get(path);
+    if (connection.isAnonymous && method !== undefined && !OPEN_GRPC_PATHS.includes(path))
+      connection.identify(sender.caller);
+    // REFUSED_STREAM tells the client that it may repeat the call.
+    if (connection.isOverfull) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    // The node may have closed the connection to free memory.
+    if (socket.destroyed) return undefined;
     const call = this.#call(stream, socket, sender, headers);
-    const method = BY_GRPC_PATH.get(headers[':path'] ?? '');
     // Abort the call if its credentials expire or are revoked while it runs. Unary calls need this too, because they
     // can also last long: a call may wait for a lock, or the client may send its request slowly.
-    const ended = sender.follow?.(() => revoke(stream));
+    const ended = sender.follow?.(() => abort(stream, etcdError('invalidToken')));
     if (ended !== undefined) stream.on('close', ended);
-    void serveGrpc(stream, method, call, this.#requestBytesMax);
+    const requestBytesMax = connection.isAnonymous ? ANONYMOUS_REQUEST_BYTES_MAX : this.#requestBytesMax;
+    return serveGrpc(stream, method, call, { requestBytesMax, meter });
   }
 
   #call(answer: Writable, socket: Socket, sender: Sender, headers: IncomingHttpHeaders): Call {
@@ -135,13 +209,18 @@ export class EtcdAdapter {
   }
 }
 
-/** Fails a call with `invalidToken`, because its credentials have expired or were revoked since it began. */
-function revoke(stream: ServerHttp2Stream): void {
-  // Stop reading requests, because the client may ignore the error and send more.
-  stream.removeAllListeners('data');
-  // `refuse` closes the stream only if the response has already begun. In the other case, close it here.
-  if (!stream.headersSent) setImmediate(() => stream.close());
-  refuse(stream, etcdError('invalidToken'));
+/**
+ * Returns true if a web page may have sent the request without the node's consent. Every etcd call is a POST, which a
+ * browser sends without a CORS preflight, and always with an `Origin`.
+ */
+function isFromPage(headers: IncomingHttpHeaders): boolean {
+  return headers['origin'] !== undefined && headers[ORDER_HEADER] === undefined;
+}
+
+function bytesOf(headers: IncomingHttpHeaders): number {
+  let bytes = 0;
+  for (const name in headers) bytes += name.length + String(headers[name]).length;
+  return bytes;
 }
 
 async function closed(socket: Socket): Promise<void> {

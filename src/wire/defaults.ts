@@ -36,7 +36,7 @@ export const DEFAULT_LIMITS = {
   watchesPerConnectionMax: 1_024,
   /**
    * Memory that a node may use for clients, in bytes; 1 MiB to 1 TiB. It covers answers that clients have not read yet,
-   * partly received requests, and watches. This default is for a machine with 4 GiB or more.
+   * requests, open etcd calls, and watches. This default is for a machine with 4 GiB or more.
    */
   clientMemoryBytes: 768 * MIB,
 } as const;

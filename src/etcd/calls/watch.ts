@@ -6,6 +6,7 @@ import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
 import { isReversed, rangeOrNothing } from './kv/ranges.ts';
+import { PENDING_BYTES } from '../link/local-socket.ts';
 import { currentRevision, localRevision } from './revision.ts';
 import { Failure } from './failure.ts';
 import { NO_WATCH, OpenWatch, refusal, type WatchStream } from './open-watch.ts';
@@ -43,6 +44,18 @@ const WAITING_MAX = 64;
 /** The smallest possible key. It replaces an empty start key in a watch request. */
 const FIRST_KEY = Uint8Array.of(0);
 
+/** Copies the keys of a request. They are views of the whole message, which a watch would otherwise keep in memory. */
+function detached(request: WatchRequest): WatchRequest {
+  const { create_request: create } = request;
+  if (create === undefined) return request;
+  const keys = { key: new Uint8Array(create.key), range_end: new Uint8Array(create.range_end) };
+  return { ...request, create_request: { ...create, ...keys, filters: [...new Set(create.filters)] } };
+}
+
+function keyBytesOf({ create_request: create }: WatchRequest): number {
+  return create === undefined ? 0 : create.key.length + create.range_end.length;
+}
+
 /** The watches of one stream. */
 class Watches implements WatchStream {
   readonly call: Call;
@@ -67,18 +80,20 @@ class Watches implements WatchStream {
   async receive(requests: AsyncIterable<WatchRequest>): Promise<void> {
     let last = Promise.resolve();
     let waiting = 0;
-    for await (const request of requests) {
+    for await (const received of requests) {
+      const request = detached(received);
       // A watch without a start revision begins after the current revision. Requests are served one at a time, so start
       // reading that revision now. The reads for many requests then run concurrently.
       const now = request.create_request === undefined ? null : currentRevision(this.call);
       now?.catch(() => {});
       waiting += 1;
+      const release = this.call.link.socket.gather(PENDING_BYTES + keyBytesOf(request));
       const previous = last;
       last = (async () => {
         await previous;
         await this.#serve(request, now);
         waiting -= 1;
-      })();
+      })().finally(release);
       last.catch((error: unknown) => this.failure.with(error));
       if (waiting >= WAITING_MAX) await last;
     }

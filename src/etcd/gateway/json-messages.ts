@@ -3,17 +3,21 @@ import { etcdError } from '../contract/status.ts';
 import { DEPTH_MAX, FIELDS_MAX, MalformedMessage, TooManyFields } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 
-const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA] = Buffer.from('"\\[]{},');
-/** Matches an integer of 16 or more digits, such as a lease id. `JSON.parse` may round such integers. */
+const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN, CLOSE, COMMA, COLON] = Buffer.from('"\\[]{},:');
+/** An integer with this many digits, such as a lease id, may be rounded by `JSON.parse`. */
+const LONG_DIGITS = 16;
 const LONG_NUMBER = /^-?\d{16,}$/u;
-const HAS_LONG_NUMBER = /[\s:[,]-?\d{16}/u;
-/** Matches a whole JSON string or number. Matching whole tokens skips digits in strings, and keeps the scan linear. */
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/gsu;
+/** The memory of one parsed field, apart from its text. */
+const FIELD_BYTES = 64;
+const NO_BYTES = Buffer.alloc(0);
 
-interface Bounds {
+export interface Bounds {
   /** The maximum size of one JSON object. */
   readonly bytesMax: number;
-  /** Called with the number of bytes that are buffered for an incomplete object, for memory accounting. */
+  /**
+   * Called with the memory of the body: the incomplete object, and the last complete one, which the handler may keep.
+   * The last figure holds until the call ends.
+   */
   readonly held: (bytes: number) => void;
   /** Awaited before each chunk of the body is parsed, so that other work on the event loop can run first. */
   readonly turn: () => Promise<void>;
@@ -27,24 +31,27 @@ export async function* jsonMessagesIn(
   body: AsyncIterable<unknown>,
   { bytesMax, held, turn }: Bounds,
 ): AsyncGenerator<Json> {
-  const message = new Collector(bytesMax);
-  try {
-    for await (const chunk of body) {
-      if (!(chunk instanceof Uint8Array)) throw new TypeError('a stream of bytes');
-      await turn();
-      yield* message.add(chunk);
-      held(message.length);
+  const collector = new Collector(bytesMax);
+  for await (const chunk of body) {
+    if (!(chunk instanceof Uint8Array)) throw new TypeError('a stream of bytes');
+    held(collector.heldBytes + chunk.length);
+    await turn();
+    for (const message of collector.add(chunk)) {
+      held(collector.heldBytes + chunk.length);
+      yield message;
     }
-  } finally {
-    held(0);
+    held(collector.heldBytes);
   }
-  if (message.length > 0) throw new MalformedMessage('unexpected EOF');
+  if (collector.length > 0) throw new MalformedMessage('unexpected EOF');
 }
 
-/** Splits a byte stream into JSON objects by tracking the nesting depth of brackets. */
+/**
+ * Splits a byte stream into JSON objects by tracking the nesting depth of brackets. All work that grows with the number
+ * of tokens is done here, chunk by chunk; only `JSON.parse` sees a whole object.
+ */
 class Collector {
   readonly #bytesMax: number;
-  #buffer = Buffer.alloc(0);
+  #buffer = NO_BYTES;
   /** The number of bytes that are buffered for the current, incomplete object. */
   length = 0;
   #depth = 0;
@@ -52,9 +59,19 @@ class Collector {
   #fields = 0;
   #isText = false;
   #isEscaped = false;
+  /** Where the current word begins in the object; null outside a word. A word is a number, `true`, `false` or `null`. */
+  #wordAt: number | null = null;
+  /** The positions of the words that may be long integers. */
+  #longWords: (readonly [start: number, end: number])[] = [];
+  /** The estimated memory of the last complete object, both parsed and decoded. */
+  #lastBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+  }
+
+  get heldBytes(): number {
+    return this.#buffer.length + this.#longWords.length * FIELD_BYTES + this.#lastBytes;
   }
 
   *add(chunk: Uint8Array): Iterable<Json> {
@@ -62,7 +79,7 @@ class Collector {
     for (let at = 0; at < chunk.length; at += 1) {
       const byte = chunk[at] ?? 0;
       if (this.length === 0 && at === start && isSpace(byte)) start += 1;
-      else if (this.#isEnd(byte)) {
+      else if (this.#isEnd(byte, this.length + at - start)) {
         this.#keep(chunk.subarray(start, at + 1));
         start = at + 1;
         yield this.#take();
@@ -71,13 +88,16 @@ class Collector {
     this.#keep(chunk.subarray(start));
   }
 
-  #isEnd(byte: number): boolean {
+  /** Reads the byte at position `at` of the object. Returns true if the object ends with it. */
+  #isEnd(byte: number, at: number): boolean {
     if (this.#isText) {
       if (this.#isEscaped) this.#isEscaped = false;
       else if (byte === BACKSLASH) this.#isEscaped = true;
       else if (byte === QUOTE) this.#isText = false;
       return false;
     }
+    if (isInWord(byte)) this.#wordAt ??= at;
+    else this.#endWord(at);
     if (byte === OPEN || byte === OPEN_LIST) this.#depth += 1;
     else if (byte === CLOSE || byte === CLOSE_LIST) this.#depth -= 1;
     else if (this.#depth === 0) throw new MalformedMessage('expected a JSON object');
@@ -87,11 +107,17 @@ class Collector {
     return this.#depth <= 0;
   }
 
+  #endWord(end: number): void {
+    if (this.#wordAt !== null && end - this.#wordAt >= LONG_DIGITS) this.#longWords.push([this.#wordAt, end]);
+    this.#wordAt = null;
+    if (this.#longWords.length > this.#fields) throw new MalformedMessage('expected a comma between values');
+  }
+
   #keep(part: Uint8Array): void {
     const length = this.length + part.length;
     if (length > this.#bytesMax) throw etcdError('requestTooLarge');
     if (length > this.#buffer.length) {
-      const larger = Buffer.allocUnsafe(Math.max(length, 2 * this.#buffer.length));
+      const larger = Buffer.allocUnsafe(Math.min(Math.max(length, 2 * this.#buffer.length), this.#bytesMax));
       this.#buffer.copy(larger, 0, 0, this.length);
       this.#buffer = larger;
     }
@@ -100,11 +126,27 @@ class Collector {
   }
 
   #take(): Json {
-    const text = this.#buffer.toString('utf8', 0, this.length);
+    const text = this.#exactText();
+    this.#lastBytes = 2 * this.length + FIELD_BYTES * this.#fields;
+    this.#buffer = NO_BYTES;
+    this.#longWords = [];
     this.length = 0;
     this.#depth = 0;
     this.#fields = 0;
     return parse(text);
+  }
+
+  /** Returns the object's text, with quotes around the integers that `JSON.parse` may round. */
+  #exactText(): string {
+    let text = '';
+    let copied = 0;
+    for (const [start, end] of this.#longWords) {
+      const word = this.#buffer.toString('latin1', start, end);
+      if (!LONG_NUMBER.test(word)) continue;
+      text += `${this.#buffer.toString('utf8', copied, start)}"${word}"`;
+      copied = end;
+    }
+    return text + this.#buffer.toString('utf8', copied, this.length);
   }
 }
 
@@ -112,13 +154,14 @@ function isSpace(byte: number): boolean {
   return byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
 }
 
-/** Parses JSON. Integers of 16 or more digits are returned as strings, because `JSON.parse` may round them. */
+function isInWord(byte: number): boolean {
+  const isBracket = byte === OPEN || byte === CLOSE || byte === OPEN_LIST || byte === CLOSE_LIST;
+  return !isBracket && byte !== QUOTE && byte !== COMMA && byte !== COLON && !isSpace(byte);
+}
+
 function parse(text: string): Json {
-  const exact = HAS_LONG_NUMBER.test(text)
-    ? text.replaceAll(STRING_OR_NUMBER, (token) => (LONG_NUMBER.test(token) ? `"${token}"` : token))
-    : text;
   try {
-    const json: Json = JSON.parse(exact);
+    const json: Json = JSON.parse(text);
     return json;
   } catch (error) {
     throw new MalformedMessage(error instanceof Error ? error.message : String(error));

@@ -6,7 +6,7 @@ import type { Format, Method, Parts } from '../methods/method.ts';
 import { lengthOf, stringifyInSteps } from '../protobuf/long-message.ts';
 import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
-import { jsonMessagesIn } from './json-messages.ts';
+import { type Bounds, jsonMessagesIn } from './json-messages.ts';
 
 const JSON_FORMAT: Format<Json> = {
   read: (type, body) => type.fromJson(body),
@@ -32,14 +32,10 @@ export async function serveJson(
   response: ServerResponse,
   method: Method,
   call: Call,
-  requestBytesMax: number,
+  bounds: Omit<Bounds, 'turn'>,
 ): Promise<void> {
   const body = request.iterator({ destroyOnReturn: false });
-  const requests = jsonMessagesIn(body, {
-    bytesMax: jsonBytesMax(requestBytesMax),
-    held: call.link.socket.request(),
-    turn: call.link.turn,
-  });
+  const requests = jsonMessagesIn(body, { ...bounds, turn: call.link.turn });
   try {
     if (method.kind === 'unary') {
       const { value, done } = await requests.next();
@@ -80,7 +76,7 @@ export function refuseJson(response: ServerResponse, status: number, message: st
 }
 
 /** Returns the size limit for a JSON request, which allows for base64 encoding and for field names. */
-function jsonBytesMax(requestBytesMax: number): number {
+export function jsonBytesMax(requestBytesMax: number): number {
   return Math.ceil((requestBytesMax * 4) / 3) + 64 * 1024;
 }
 

@@ -1,5 +1,6 @@
 /** gRPC message framing. Each message in an HTTP/2 stream is prefixed by a compression flag and a four-byte length. */
 import type { Readable } from 'node:stream';
+import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, etcdError, GRPC } from '../contract/status.ts';
 
 export const PREFIX_BYTES = 5;
@@ -49,13 +50,25 @@ class Messages {
       this.#buffer = chunk;
     } else {
       if (length > this.#buffer.length) {
-        const larger = Buffer.allocUnsafe(2 * length);
+        const larger = Buffer.allocUnsafe(this.#capacityFor(length));
         larger.set(this.#buffer.subarray(0, this.length));
         this.#buffer = larger;
       }
       this.#buffer.set(chunk, this.length);
     }
     this.length = length;
+  }
+
+  /** Doubles the buffer, but not beyond the end of the first message, which is usually the only one. */
+  #capacityFor(length: number): number {
+    const end = this.length < PREFIX_BYTES ? 0 : PREFIX_BYTES + lengthIn(this.#buffer);
+    return length <= end ? Math.min(2 * length, end) : 2 * length;
+  }
+
+  /** The memory that stays allocated for the buffer and for `message`, which may be a small part of a large buffer. */
+  bytesWith({ buffer: kept }: Uint8Array): number {
+    const { buffer } = this.#buffer;
+    return buffer.byteLength + (kept === buffer ? 0 : kept.byteLength);
   }
 
   /**
@@ -79,17 +92,19 @@ class Messages {
   }
 }
 
-/** A callback that is given the number of bytes currently buffered, for memory accounting. */
-type Held = (bytes: number) => void;
-const NOT_HELD: Held = () => {};
+const NO_METER: CallMeter = { holds: () => {}, awaits: () => {}, arrived: () => {} };
 
-/** Returns the messages of a request as they arrive. Throws `EtcdError`. */
+/**
+ * Returns the messages of a request as they arrive. A message counts as held until the next one replaces it, because
+ * the handler may keep it. A stream may be silent between messages for any time. Throws `EtcdError`.
+ */
 export async function* messagesIn(
   stream: Readable,
   bytesMax: number,
-  held: Held = NOT_HELD,
+  meter: CallMeter = NO_METER,
 ): AsyncGenerator<Uint8Array> {
   const messages = new Messages(bytesMax);
+  let last: Uint8Array = NO_BYTES;
   let isEnded = false;
   let wake: (() => void) | null = null;
   // Buffer all data here instead of pausing the stream. Data inside a paused stream would not count against the
@@ -97,7 +112,7 @@ export async function* messagesIn(
   stream.on('data', (chunk) => {
     if (isEnded) return;
     messages.push(bytesIn(chunk));
-    held(messages.length);
+    meter.holds(messages.bytesWith(last));
     wake?.();
   });
   const end = (): void => {
@@ -110,11 +125,14 @@ export async function* messagesIn(
     for (;;) {
       const next = messages.next();
       if (next !== null) {
-        held(messages.length);
+        last = next;
+        meter.arrived();
+        meter.holds(messages.bytesWith(last));
         yield next;
       } else if (isEnded) {
         return messages.end();
       } else {
+        if (messages.length > 0) meter.awaits(messages.length);
         await new Promise<void>((resolve) => {
           wake = resolve;
         });
@@ -122,40 +140,38 @@ export async function* messagesIn(
     }
   } finally {
     isEnded = true;
-    held(0);
+    meter.arrived();
   }
 }
 
 /**
  * Reads the single message of a unary call. It uses stream events, because an async iterator is too expensive for such
- * short calls. If the message arrives in several chunks, it calls `hold` to get a callback that counts the buffered
- * bytes against the client's memory limit.
+ * short calls. The message counts as held until the call ends.
  */
-export async function messageIn(stream: Readable, bytesMax: number, hold: () => Held): Promise<Uint8Array> {
+export async function messageIn(stream: Readable, bytesMax: number, meter: CallMeter): Promise<Uint8Array> {
   const messages = new Messages(bytesMax);
   let message: Uint8Array | null = null;
-  let held = NOT_HELD;
-  const received = new Promise<void>((resolve, reject) => {
+  let isDone = false;
+  meter.awaits(0);
+  await new Promise<void>((resolve, reject) => {
     stream.on('data', (chunk) => {
-      if (message !== null) return;
+      if (isDone) return;
       messages.push(bytesIn(chunk));
       try {
         message = messages.next();
       } catch (error) {
+        isDone = true;
         reject(error);
       }
-      if (message !== null) return resolve();
-      if (held === NOT_HELD) held = hold();
-      held(messages.length);
+      isDone ||= message !== null;
+      meter.holds(messages.bytesWith(message ?? NO_BYTES));
+      if (isDone) resolve();
+      else meter.awaits(messages.length);
     });
     stream.on('end', resolve);
     stream.on('close', resolve);
   });
-  try {
-    await received;
-  } finally {
-    held(0);
-  }
+  meter.arrived();
   if (message !== null) return message;
   messages.end();
   throw new EtcdError(GRPC.INTERNAL, 'the request has no message');
@@ -166,9 +182,14 @@ function bytesIn(chunk: unknown): Uint8Array {
   throw new TypeError('a stream of bytes');
 }
 
+/** Returns the length of the message whose prefix is at the start of `data`. */
+function lengthIn(data: Uint8Array): number {
+  return new DataView(data.buffer, data.byteOffset).getUint32(1);
+}
+
 function bodyBytes(data: Uint8Array, bytesMax: number): number {
   if (data[0] !== 0) throw new EtcdError(GRPC.UNIMPLEMENTED, 'compressed requests are not supported');
-  const length = new DataView(data.buffer, data.byteOffset).getUint32(1);
+  const length = lengthIn(data);
   if (length <= bytesMax) return length;
   const received = bytesMax + OVERHEAD_BYTES;
   if (length <= received) throw etcdError('requestTooLarge');

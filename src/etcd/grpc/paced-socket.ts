@@ -25,6 +25,10 @@ const PREFACE_BYTES = 24;
 const FRAME_HEADER_BYTES = 9;
 const FRAME_BYTES_MAX = 16 * 1024;
 const HEADERS_FRAME = 1;
+const CONTINUATION_FRAME = 9;
+
+/** The maximum size of the headers of a call, both as sent and decompressed. HTTP/1.1 has the same limit. */
+export const HEADER_BYTES_MAX = 16 * 1024;
 
 export class PacedSocket extends Duplex {
   readonly #socket: Socket;
@@ -32,6 +36,8 @@ export class PacedSocket extends Duplex {
   /** The number of bytes until the next HTTP/2 frame header. A connection begins with a preface instead of a frame. */
   #restBytes = PREFACE_BYTES;
   #hasSeenCall = false;
+  /** The size of the latest headers. Node.js keeps incomplete headers and emits no event for them. */
+  #headerBytes = 0;
   /**
    * Received bytes that have not been passed to the HTTP/2 server yet. The socket is paused while they exceed the
    * maximum frame size.
@@ -39,7 +45,10 @@ export class PacedSocket extends Duplex {
   #received: Buffer = Buffer.alloc(0);
   #isWanted = false;
 
-  /** `turn` is awaited before each piece of data is passed to the HTTP/2 server, so that other work can run first. */
+  /**
+   * `turn` is awaited before each piece of data is passed to the HTTP/2 server, so that other work can run first. The
+   * owner must destroy this stream when `socket` has closed.
+   */
   constructor(socket: Socket, turn: () => Promise<void>) {
     super({ readableHighWaterMark: 1 });
     this.#socket = socket;
@@ -49,7 +58,6 @@ export class PacedSocket extends Duplex {
       if (this.#received.length > FRAME_HEADER_BYTES + FRAME_BYTES_MAX) socket.pause();
       this.#passOn();
     });
-    socket.once('close', () => this.destroy());
     socket.resume();
   }
 
@@ -61,6 +69,7 @@ export class PacedSocket extends Duplex {
   #passOn(): void {
     if (!this.#isWanted) return;
     const piece = this.#takePiece();
+    if (this.#headerBytes > HEADER_BYTES_MAX) return void this.destroy();
     if (piece.length === 0) return void this.#socket.resume();
     this.#isWanted = false;
     void this.#turn().then(() => this.push(piece));
@@ -81,6 +90,8 @@ export class PacedSocket extends Duplex {
         hideSlashes(received.subarray(payloadAt, payloadAt + payloadBytes));
         this.#hasSeenCall = true;
       }
+      if (received[end + 3] === HEADERS_FRAME) this.#headerBytes = payloadBytes;
+      if (received[end + 3] === CONTINUATION_FRAME) this.#headerBytes += payloadBytes;
       end = payloadAt + payloadBytes;
     }
     const piece = received.subarray(0, end);

@@ -1,6 +1,7 @@
 /** Serves gRPC calls on HTTP/2 streams (see https://grpc.io/docs/guides). */
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Call } from '../contract/call.ts';
+import type { CallMeter } from '../contract/call-meter.ts';
 import { EtcdError, fromQuorate, GRPC } from '../contract/status.ts';
 import type { Format, Method, Parts } from '../methods/method.ts';
 import { encodeInSteps, lengthOf } from '../protobuf/long-message.ts';
@@ -31,14 +32,14 @@ export async function serveGrpc(
   stream: ServerHttp2Stream,
   method: Method | undefined,
   call: Call,
-  requestBytesMax: number,
+  { requestBytesMax, meter }: { readonly requestBytesMax: number; readonly meter: CallMeter },
 ): Promise<void> {
   try {
     switch (method?.kind) {
       case undefined:
         throw new EtcdError(GRPC.UNIMPLEMENTED, 'unknown method');
       case 'unary': {
-        const request = await messageIn(stream, requestBytesMax, () => call.link.socket.request());
+        const request = await messageIn(stream, requestBytesMax, meter);
         const parts = await method.answer(BINARY, request, call);
         const [data] = parts;
         if (data !== undefined && parts.length === 1) return finish(stream, OK, { data, call });
@@ -48,7 +49,7 @@ export async function serveGrpc(
       case 'stream':
         await method.serve(
           BINARY,
-          messagesIn(stream, requestBytesMax, call.link.socket.request()),
+          messagesIn(stream, requestBytesMax, meter),
           async (response) => await write(stream, response, call),
           call,
         );
@@ -62,6 +63,27 @@ export async function serveGrpc(
 /** Ends a call with an error status, without sending a response message. */
 export function refuse(stream: ServerHttp2Stream, error: EtcdError): void {
   finish(stream, error);
+}
+
+/** Ends a call that has begun with an error status. */
+export function abort(stream: ServerHttp2Stream, error: EtcdError): void {
+  // Stop reading requests, because the client may ignore the error and send more.
+  stream.removeAllListeners('data');
+  finish(stream, error);
+}
+
+/** Answers a request that is not a POST, and so is no gRPC call. */
+export function refuseMethod(stream: ServerHttp2Stream): void {
+  if (!stream.destroyed) stream.respond({ ':status': 405, allow: 'POST' }, { endStream: true });
+  closeSoon(stream);
+}
+
+/** Closes a stream whose response is complete. The client could otherwise keep its sending side open for ever. */
+function closeSoon(stream: ServerHttp2Stream): void {
+  if (stream.readableEnded) return;
+  // Discard further data, which Node.js would buffer up to the flow-control window.
+  stream.resume();
+  setImmediate(() => stream.close());
 }
 
 /** Returns the client's timeout in milliseconds from the `grpc-timeout` header; null if the header is missing. */
@@ -116,13 +138,12 @@ function finish(
   if (message !== '') status['grpc-message'] = escaped(message);
   if (!stream.headersSent && last === undefined) {
     stream.respond({ ...HEADERS, ...status }, { endStream: true });
-    return;
+    return closeSoon(stream);
   }
   begin(stream);
   stream.on('wantTrailers', () => {
     stream.sendTrailers(status);
-    // Close the stream explicitly, because the client may keep its sending side open.
-    if (last === undefined && !stream.readableEnded) setImmediate(() => stream.close());
+    closeSoon(stream);
   });
   if (last !== undefined) stream.on('close', last.call.link.socket.hold(last.data.length));
   stream.end(last?.data);

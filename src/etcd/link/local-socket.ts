@@ -12,6 +12,9 @@ interface Events {
   error: [error: Error];
 }
 
+/** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
+export const PENDING_BYTES = 2 * 1024;
+
 /**
  * An in-process socket that connects the etcd adapter to the node. The node treats it like any other client connection,
  * so the same limits, fair scheduling, permissions and audit trail apply.
@@ -67,7 +70,7 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
    * because Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn.
    */
   async writeTo(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
-    const held = parts.map((part) => ({ part, release: this.hold(part.length) }));
+    const held = parts.map((part) => ({ part, release: this.hold(part.length + PENDING_BYTES) }));
     const previous = this.#written.get(stream);
     let taken = Promise.resolve();
     const writeAll = async (): Promise<void> => {
@@ -84,8 +87,8 @@ export class LocalSocket extends EventEmitter<Events> implements FrameSocket {
   }
 
   /**
-   * Counts a partial response against the client's memory limit, until the returned function is called. It is used for
-   * data that must stay buffered until the rest of the response is available.
+   * Counts data that a call has to keep against the client's memory limit, until the returned function is called: a
+   * part of a response, or a request of a stream that waits for its response.
    */
   gather(bytes: number): () => void {
     const part = this.request();

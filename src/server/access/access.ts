@@ -10,6 +10,7 @@
 import type { IncomingMessage } from 'node:http';
 import path from 'node:path';
 import type { SecureContext } from 'node:tls';
+import { OPEN_GATEWAY_PATHS, OPEN_GRPC_PATHS } from '../../etcd/contract/open-paths.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import { peerContext, SecureDials } from '../../transport/index.ts';
 import type { AnyRequest, Clock, DialPeer, HttpRefusal, Keys, Shown } from '../../transport/index.ts';
@@ -34,11 +35,8 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
   '/leader',
   '/health',
   '/version',
-  // etcd clients request their token at these paths, so the paths must work without a token.
-  '/v3/auth/authenticate',
-  '/v3beta/auth/authenticate',
-  '/etcdserverpb.Auth/Authenticate',
-  '/grpc.health.v1.Health/Check',
+  ...OPEN_GATEWAY_PATHS,
+  ...OPEN_GRPC_PATHS,
   ...DASHBOARD_PATHS,
 ]);
 

@@ -1,6 +1,6 @@
 /**
  * Limits the memory that clients use in the node, over WebSocket and HTTP: answers that they have not read yet,
- * messages that are queued for them, and requests that have arrived only in part. A slow connection is normal, so each
+ * messages that are queued for them, and their requests and open calls. A slow connection is normal, so each
  * client may hold some mebibytes for minutes. Ten thousand such clients would use up all memory, so there is also a
  * total limit. Answers to reads may fill half of the total limit (the read budget):
  *
@@ -8,8 +8,11 @@
  *   less than half of the read budget is used     no read waits
  *   a caller holds more than its weight times     its reads wait until clients have read some answers. Clients that
  *   the free part of the read budget              make no progress for STALLED_MS are disconnected
- *   incomplete requests use half of the limit     clients are disconnected, the oldest incomplete request first
- *   the whole limit is used                       clients are disconnected, the one that has stalled longest first
+ *   requests use half of the limit                the caller that holds most for requests loses its largest connection
+ *   the whole limit is used                       the caller that holds most for answers loses the connection that has
+ *                                                 stalled longest
+ *
+ * In both cases, connections without credentials go first. So they cannot make a node disconnect any other client.
  */
 import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
 import type { Millis } from '../../raft/contract/types.ts';
@@ -37,16 +40,17 @@ const LOOK_EVERY_MS = 1_000;
 
 /** The memory used by unread answers, summed over all connections of one caller (client identity). */
 interface CallerShare {
-  readonly caller: Caller;
+  /** null stands for all connections that have shown no credentials. */
+  readonly caller: Caller | null;
   readonly weight: number;
   clients: number;
   bytes: number;
 }
 
-/** What a client's memory is used for: answers that it has not read yet, or requests that have arrived only in part. */
+/** What a client's memory is used for: answers that it has not read yet, or its requests and open calls. */
 type Use = 'answers' | 'requests';
 
-/** The memory that one client holds, either for its answers or for its incomplete requests. */
+/** The memory that one client holds, either for its answers or for its requests. */
 export class Held {
   readonly share: CallerShare;
   readonly disconnect: () => void;
@@ -85,7 +89,7 @@ export class ClientMemory implements AnswerMemory {
   readonly #hasRoomAgain: () => void;
   readonly #weights: CallerWeights | undefined;
   readonly #clients = new Set<Held>();
-  readonly #shares = new Map<Caller, CallerShare>();
+  readonly #shares = new Map<Caller | null, CallerShare>();
   #answerBytes = 0;
   #requestBytes = 0;
   /** The size of answers that were created in this event-loop turn and are not sent yet. */
@@ -104,11 +108,13 @@ export class ClientMemory implements AnswerMemory {
 
   /**
    * Registers a client. `disconnect` is called if the client must be dropped to free memory, but never after `closed`.
+   * `caller` is null for a connection that has shown no credentials.
    */
-  opened(caller: Caller, disconnect: () => void, use: Use = 'answers'): Held {
+  opened(caller: Caller | null, disconnect: () => void, use: Use = 'answers'): Held {
     let share = this.#shares.get(caller);
     if (share === undefined) {
-      share = { caller, weight: weightOf(this.#weights, caller), clients: 0, bytes: 0 };
+      const weight = caller === null ? 1 : weightOf(this.#weights, caller);
+      share = { caller, weight, clients: 0, bytes: 0 };
       this.#shares.set(caller, share);
     }
     share.clients += 1;
@@ -148,7 +154,7 @@ export class ClientMemory implements AnswerMemory {
     if (change < 0) this.#tellWaiting();
   }
 
-  /** Sets how many bytes of an incomplete request are buffered (0 when it is complete), and enforces the limits. */
+  /** Sets how many bytes a client holds for requests, and enforces the limits. */
   receives(held: Held, bytes: number): void {
     this.holds(held, 0, bytes);
     const bytesMax = this.#bytesMax * SHARE_FOR_REQUESTS;
@@ -157,10 +163,10 @@ export class ClientMemory implements AnswerMemory {
     this.makeRoom();
   }
 
-  /** Disconnects the slowest clients while all clients together hold more memory than `#bytesMax`. */
+  /** Disconnects clients while all clients together hold more memory than `#bytesMax`. */
   makeRoom(): void {
     if (this.#allBytes <= this.#bytesMax) return;
-    this.#disconnectWhile(() => this.#allBytes > this.#bytesMax * SHARE_LEFT);
+    this.#disconnectWhile(() => this.#allBytes > this.#bytesMax * SHARE_LEFT, 'answers');
   }
 
   get #allBytes(): number {
@@ -205,21 +211,51 @@ export class ClientMemory implements AnswerMemory {
       this.#cancelLook = null;
       if (!this.#isWaitedFor) return;
       const stalledSince = this.#clock.now() - STALLED_MS;
-      this.#disconnectWhile(({ movedAt }) => movedAt <= stalledSince, 'answers');
+      for (const held of this.#clients) {
+        if (held.use === 'answers' && held.bytes > 0 && held.movedAt <= stalledSince) this.#disconnect(held);
+      }
       if (this.#isWaitedFor) this.#lookLater();
     });
   }
 
-  /**
-   * Disconnects clients while `isNeeded` returns true, beginning with the client that has stalled longest. With `use`,
-   * only clients that hold memory for that purpose are considered.
-   */
-  #disconnectWhile(isNeeded: (next: Held) => boolean, use: Use | null = null): void {
-    const holding = [...this.#clients].filter((held) => held.bytes > 0 && (use ?? held.use) === held.use);
-    for (const held of holding.toSorted((one, other) => one.movedAt - other.movedAt)) {
-      if (!isNeeded(held)) return;
-      this.closed(held);
-      held.disconnect();
+  /** Disconnects clients while `isNeeded` returns true, in the order that the table at the top of this file gives. */
+  #disconnectWhile(isNeeded: () => boolean, use: Use): void {
+    const holding = [...this.#clients].filter(
+      (held) => held.bytes > 0 && (held.use === use || held.share.caller === null),
+    );
+    for (const held of greatestHoldersFirst(holding.toSorted(WITHIN_CALLER[use]))) {
+      if (!isNeeded()) return;
+      this.#disconnect(held);
     }
   }
+
+  #disconnect(held: Held): void {
+    if (!held.isOpen) return;
+    this.closed(held);
+    held.disconnect();
+  }
+}
+
+/** The order in which a caller loses its connections. */
+const WITHIN_CALLER: Readonly<Record<Use, (one: Held, other: Held) => number>> = {
+  requests: (one, other) => other.bytes - one.bytes || one.movedAt - other.movedAt,
+  answers: (one, other) => one.movedAt - other.movedAt,
+};
+
+/**
+ * Orders connections so that each belongs to the caller that holds most, for its weight, once the connections before it
+ * are gone. The connections of one caller keep their order.
+ */
+function greatestHoldersFirst(connections: readonly Held[]): readonly Held[] {
+  const totals = new Map<CallerShare, number>();
+  const ranked = connections.toReversed().map((held) => {
+    const { share } = held;
+    const total = (totals.get(share) ?? 0) + held.bytes;
+    totals.set(share, total);
+    return { held, rank: share.caller === null ? Number.MAX_VALUE : total / share.weight };
+  });
+  return ranked
+    .toReversed()
+    .toSorted((one, other) => other.rank - one.rank)
+    .map(({ held }) => held);
 }

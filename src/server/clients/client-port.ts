@@ -38,6 +38,9 @@ const UNTAKEN_BYTES_MAX = 64 * 1024 * 1024;
  */
 const TOLD_PER_FLUSH = 100;
 
+/** The most bytes of an incomplete message that are kept for a connection that was turned away. */
+const REFUSED_BYTES_MAX = 16 * 1024;
+
 /** WebSocket close codes (RFC 6455 §7.4.1). */
 const CLOSE_GOING_AWAY = 1001;
 const CLOSE_POLICY = 1008;
@@ -160,6 +163,10 @@ export class ClientPort {
    * node has lost its data, and null if the node is merely starting.
    */
   turnAway(socket: FrameSocket, recovering: string | null, waitingFor: string, now: Millis): void {
+    // No memory limit counts the data of this connection, and a client has no reason to send more than its hello.
+    socket.on('unfinished', (bytes) => {
+      if (bytes > REFUSED_BYTES_MAX) socket.terminate();
+    });
     const details = { retryAfterMs: this.#returns.next(now) };
     if (recovering !== null) return refuse(socket, 'RECOVERING', recovering, details);
     refuse(socket, 'NO_QUORUM', `this node does not serve yet: ${waitingFor}`, details);

@@ -29,8 +29,11 @@ export interface ListenerHandlers {
    */
   onPeer(socket: FrameSocket, certified?: string): void;
   onHttp(request: IncomingMessage, response: ServerResponse, caller: ClientCaller, address: string): void;
-  /** Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. */
-  readonly onHttp2?: (socket: Socket, senderOf: SenderOfCall) => void;
+  /**
+   * Called for a connection that speaks HTTP/2, which only etcd's gRPC clients do. `owner` is the caller that the
+   * connection itself identifies: by its certificate, or without TLS by its address. null if its calls need tokens.
+   */
+  readonly onHttp2?: (socket: Socket, senderOf: SenderOfCall, owner: ClientCaller | null) => void;
   /** Returns true if web pages of this origin may read over HTTP. This allows neither writes nor WebSockets. */
   mayRead(origin: string): boolean;
 }

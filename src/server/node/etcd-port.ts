@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { EtcdAdapter, EtcdError, GRPC } from '../../etcd/index.ts';
-import type { EtcdCluster, EtcdNode, Sender } from '../../etcd/index.ts';
+import type { Admit, EtcdCluster, EtcdNode, OpenAccount, Sender } from '../../etcd/index.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { BulkPauses } from '../clients/bulk-pauses.ts';
+import type { ClientMemory } from '../clients/client-memory.ts';
 import type { HostClock, NodeHost } from '../contract/host.ts';
 import type { ListenerHandlers, SenderOfCall } from '../contract/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
@@ -25,6 +26,7 @@ export interface EtcdOwner {
   /** Returns true while more than one caller (client identity) is using the node. */
   readonly isShared: () => boolean;
   readonly pauses: BulkPauses;
+  readonly memory: ClientMemory;
   status(): NodeStatus;
 }
 
@@ -43,15 +45,16 @@ export class EtcdPort implements EtcdNode {
     this.#owner = owner;
   }
 
-  serve(socket: Socket, senderOf: SenderOfCall): void {
+  serve(socket: Socket, senderOf: SenderOfCall, owner: ClientCaller | null): void {
     // An 'error' event without a listener would end the process.
     socket.on('error', () => socket.destroy());
     if (this.#isClosed) return void socket.destroy();
-    this.#opened().serve(socket, (headers) => {
+    const admit: Admit = (headers) => {
       const sender = senderOf(headers);
       if ('code' in sender) return new EtcdError(GRPC.UNAUTHENTICATED, sender.message);
       return this.#sender(sender.caller, sender.address, sender.follow);
-    });
+    };
+    this.#opened().serve(socket, admit, owner);
   }
 
   /** Answers an HTTP request to etcd's JSON gateway. */
@@ -75,10 +78,17 @@ export class EtcdPort implements EtcdNode {
 
   #opened(): EtcdAdapter {
     const { clock, isShared, pauses, requestBytesMax } = this.#owner;
-    const turns = { now: clock.now, endOfTurn: clock.endOfTurn, isShared, pauses };
-    this.#adapter ??= new EtcdAdapter(this, turns, requestBytesMax);
+    const { now, endOfTurn, schedule } = clock;
+    const host = { now, endOfTurn, schedule, isShared, pauses, openAccount: this.#openAccount };
+    this.#adapter ??= new EtcdAdapter(this, host, requestBytesMax);
     return this.#adapter;
   }
+
+  readonly #openAccount: OpenAccount = (caller, disconnect) => {
+    const { memory } = this.#owner;
+    const held = memory.opened(caller, disconnect, 'requests');
+    return { holds: (bytes) => memory.receives(held, bytes), close: () => memory.closed(held) };
+  };
 
   identity(): { readonly clusterId: bigint; readonly memberId: bigint } {
     if (this.#identity !== null) return this.#identity;

@@ -9,7 +9,7 @@ import type { Access } from '../access/access.ts';
 import { Callers } from '../access/callers.ts';
 import { refuseOpenPorts } from '../config/resolve.ts';
 import type { NodeSettings } from '../config/settings.ts';
-import type { ListenerHandlers, BoundListeners } from '../contract/listening.ts';
+import type { ListenerHandlers, BoundListeners, SenderOfCall } from '../contract/listening.ts';
 
 /**
  * Opens the client port and the peer port. `access` is null without TLS; then every process that reaches the ports has
@@ -25,20 +25,18 @@ export async function bindBoth(
   // settings since they were validated.
   if (access === null) refuseOpenPorts(settings);
   const callers = new Callers(access, settings.trustedProxies ?? []);
+  const isAnonymous = (request: Pick<AnyRequest, 'socket' | 'headers'>): boolean =>
+    access?.callerOf(request) === null;
   const client = await listen({
     ...clientPort(settings, handlers),
     ...behindTls(access, 'client'),
-    ...(access === null ? {} : { refuse: refusalOfClient(access, callers) }),
+    ...(access === null ? {} : { refuse: refusalOfClient(access, callers), isAnonymous }),
     onConnection: (socket, request) =>
       handlers.onClient(socket, callers.of(request), callers.addressOf(request)),
-    onRequest: (request, response) => {
-      // Close the connection after a request without credentials, such as a health check, so that such requests cannot
-      // use up the connection limit.
-      if (access?.callerOf(request) === null) response.setHeader('connection', 'close');
-      handlers.onHttp(request, response, callers.of(request), callers.addressOf(request));
-    },
-    onHttp2: (socket, calls) =>
-      handlers.onHttp2?.(socket, (headers) => {
+    onRequest: (request, response) =>
+      handlers.onHttp(request, response, callers.of(request), callers.addressOf(request)),
+    onHttp2: (socket, calls) => {
+      const senderOf: SenderOfCall = (headers) => {
         const request = callOver(socket, headers);
         return (
           calls.refusalOf(request) ?? {
@@ -47,7 +45,10 @@ export async function bindBoth(
             follow: (end) => calls.follow(request, end),
           }
         );
-      }),
+      };
+      const connection = { socket, headers: {} };
+      handlers.onHttp2?.(socket, senderOf, isAnonymous(connection) ? null : callers.of(connection));
+    },
   });
   try {
     const peer = await listen({

@@ -126,6 +126,7 @@ export class RunningNode {
       clock: host.clock,
       isShared: () => this.#clients.isShared,
       pauses: this.#clients.pauses,
+      memory: this.#memory,
       isSecure: (settings.tls ?? null) !== null,
       requestBytesMax: limits.requestBytesMax,
       status: () => this.status(),
@@ -197,7 +198,7 @@ export class RunningNode {
         if (isForGateway(request)) this.#etcd.answer(request, response, ...from);
         else void serveHttp(request, response, this.#http.askedBy(...from));
       },
-      onHttp2: (socket, senderOf) => this.#etcd.serve(socket, senderOf),
+      onHttp2: (...connection) => this.#etcd.serve(...connection),
       mayRead: (origin) => this.#recentEvents.pages.admits(origin),
     });
     this.#watchDescriptors(this.#listeners.client);

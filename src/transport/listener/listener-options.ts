@@ -33,6 +33,11 @@ export interface ListenerOptions extends AdmissionRules {
    * or null to accept the request.
    */
   readonly refuse?: (request: AnyRequest, wants: 'answer' | 'webSocket') => HttpRefusal | null;
+  /**
+   * Returns true for an HTTP/1.1 request that `refuse` has accepted although it has no credentials, such as a health
+   * check. Its connection serves no further request, and does not take the place of a client with credentials.
+   */
+  readonly isAnonymous?: (request: AnyRequest) => boolean;
   readonly limits?: Partial<ListenerLimits>;
   readonly clock?: Clock;
 }
@@ -70,6 +75,10 @@ export interface ListenerLimits {
   readonly bodyTimeoutMs: number;
   /** A client that reads nothing of its response for this long is disconnected. */
   readonly answerTimeoutMs: number;
+  /** How long an HTTP/1.1 connection stays open between two requests. */
+  readonly idleTimeoutMs: number;
+  /** How long a request without credentials may take, from its headers to the end of its response. */
+  readonly anonymousTimeoutMs: number;
   readonly firstFrameTimeoutMs: number;
   readonly headerBytesMax: number;
 }
@@ -82,6 +91,10 @@ export const LISTENER_LIMITS: ListenerLimits = {
   // The timeout for a client that stops reading is long on purpose. The kernel buffers several megabytes, so a client
   // that reads 50 KB per second may appear to make no progress for minutes.
   answerTimeoutMs: 300_000,
+  // A load balancer must be the one that closes an idle connection, or it may send a request into a closing one. nginx
+  // and AWS keep idle connections for 60 s, Go for 90 s, and Caddy for 120 s.
+  idleTimeoutMs: 130_000,
+  anonymousTimeoutMs: 10_000,
   firstFrameTimeoutMs: 5_000,
   headerBytesMax: 16 * 1024,
 };

@@ -17,6 +17,7 @@ import { bindError } from './bind-error.ts';
 import { serverTerms } from '../sockets/keys.ts';
 import type { Keys } from '../sockets/keys.ts';
 import { chooseProtocol, detach, sentAsHttp2 } from './http2-preface.ts';
+import { isChunked, isParseError, stopAtLastRequest } from './last-request.ts';
 import { LISTENER_LIMITS } from './listener-options.ts';
 import type { AnyRequest, ListenerLimits, ListenerOptions, ListenerStats } from './listener-options.ts';
 import { goOnInHttp, isForWebSocket, whenAnswered } from './other-upgrade.ts';
@@ -48,7 +49,7 @@ export class Listener {
   readonly #server: Server | SecureServer;
   readonly #upgrader: WebSocketServer;
   readonly #webSockets: OpenSockets;
-  /** Connections that have sent neither a request nor a first frame. */
+  /** Connections that have sent neither a first frame nor a request, apart from one without credentials. */
   readonly #silent: ConnectionLimit;
   /** The HTTP connections that have sent a request, least recently used first. */
   readonly #http: ConnectionLimit;
@@ -56,6 +57,8 @@ export class Listener {
   readonly #answering = new WeakMap<Duplex, ServerResponse>();
   /** The unfinished responses for which a later request on the same connection is already waiting. */
   readonly #awaited = new WeakSet<ServerResponse>();
+  /** The connections that serve no further request, because one was refused or had no credentials. */
+  readonly #ending = new WeakSet<Duplex>();
   readonly #calls: OpenCalls;
   #address: Endpoint | null = null;
   /** The file descriptors for connections that have sent something. WebSockets and HTTP connections share them. */
@@ -93,6 +96,7 @@ export class Listener {
       headersTimeout: headersTimeoutMs,
       // Limits the time for receiving a whole request. `#awaitBody` aborts a request sooner if its body stalls.
       requestTimeout: requestTimeoutMs,
+      keepAliveTimeout: this.#limits.idleTimeoutMs,
       // How often Node.js looks for requests that are too slow. The default is 30 s.
       connectionsCheckingInterval: Math.ceil(headersTimeoutMs / 5),
       noDelay: true,
@@ -126,6 +130,9 @@ export class Listener {
       // WebSocket, other-upgrade.ts emits `connection` again for the same socket.
       if (socket.bytesRead === 0) this.#arrived(socket);
     });
+    server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) =>
+      stopAtLastRequest(socket, () => this.#ending.has(socket)),
+    );
     server.on('request', (request, response) => this.#request(request, response));
     server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
     server.on('clientError', (error, socket) => this.#notHttp(error, socket));
@@ -265,12 +272,14 @@ export class Listener {
       refuseRequest(request.headers, this.#options, request.method) ??
       this.#notHere() ??
       this.#options.refuse?.(request, 'answer') ??
-      this.#pipelined(request);
+      this.#pipelined(request) ??
+      this.#unmeasured(request);
     if (refusal === null) {
       this.#answer(request, response);
       return;
     }
     this.#refused += 1;
+    this.#ending.add(request.socket);
     sendRefusal(response, refusal);
   }
 
@@ -278,9 +287,16 @@ export class Listener {
     const { socket } = request;
     this.#answering.set(socket, response);
     response.once('close', () => this.#answering.delete(socket));
-    this.#silent.free(socket);
-    this.#http.free(socket);
-    this.#place(socket, this.#http);
+    if (this.#options.isAnonymous?.(request) === true) {
+      this.#ending.add(socket);
+      response.setHeader('connection', 'close');
+      const cancel = this.#clock.schedule(this.#limits.anonymousTimeoutMs, () => socket.destroy());
+      socket.once('close', cancel);
+    } else {
+      this.#silent.free(socket);
+      this.#http.free(socket);
+      this.#place(socket, this.#http);
+    }
     if (hasBody(request)) this.#awaitBody(request, response);
     this.#options.onRequest?.(request, response);
   }
@@ -322,6 +338,13 @@ export class Listener {
     return { status: 429, code: 'OVERLOADED', message };
   }
 
+  /** Refuses a chunked body without credentials. Its chunks can be single bytes, and each costs as much as a large one. */
+  #unmeasured(request: IncomingMessage): HttpRefusal | null {
+    if (!isChunked(request) || this.#options.isAnonymous?.(request) !== true) return null;
+    const message = 'a request without a certificate or token needs a Content-Length';
+    return { status: 411, code: 'INVALID_ARGUMENT', message };
+  }
+
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     if (!isForWebSocket(request)) {
       return whenAnswered(socket, this.#answering.get(socket), () => {
@@ -342,7 +365,7 @@ export class Listener {
     // close reason, but not the HTTP status of a refused upgrade.
     if (refusal.status === 401 && request.headers.origin !== undefined) {
       return this.#upgrader.handleUpgrade(request, socket, head, (webSocket) =>
-        this.#webSockets.turnOut(webSocket, refusal),
+        this.#webSockets.turnAway(webSocket, socket, refusal),
       );
     }
     socket.on('error', () => socket.destroy());
@@ -387,6 +410,8 @@ export class Listener {
   }
 
   #notHttp(error: Error, socket: Duplex): void {
+    // The connection closes after the response to its last request.
+    if (this.#ending.has(socket) && isParseError(error) && !socket.readableEnded) return;
     const sent = sentAsHttp2(error);
     if (this.#options.onHttp2 !== undefined && sent !== null && socket instanceof Socket) {
       detach(socket, sent);
@@ -405,8 +430,8 @@ export class Listener {
   }
 }
 
-function hasBody({ headers }: IncomingMessage): boolean {
-  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+function hasBody(request: IncomingMessage): boolean {
+  return isChunked(request) || Number(request.headers['content-length'] ?? 0) > 0;
 }
 
 const PARSER_STATUS: Readonly<Record<string, number>> = {

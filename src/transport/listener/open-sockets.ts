@@ -1,5 +1,6 @@
 /** The open WebSockets of a port. */
 import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { HttpRefusal } from './admission.ts';
 import type { Clock } from '../sockets/clock.ts';
@@ -10,6 +11,13 @@ import { CLOSE_GOING_AWAY, CLOSE_POLICY, closeWith } from '../sockets/socket-opt
 
 /** How long a refused client has to read the close frame before its socket is destroyed. */
 const FAREWELL_MS = 1_000;
+/** How much a client without credentials may send meanwhile. That is enough for a hello and a close frame. */
+const FAREWELL_BYTES = 4 * 1024;
+/**
+ * The most pings and pongs that may arrive at once, or while the client does not read. `ws` answers each ping
+ * immediately, and neither the scheduler nor the memory limit sees these frames.
+ */
+const CONTROL_FRAMES_MAX = 100;
 
 export class OpenSockets {
   readonly #clock: Clock;
@@ -58,11 +66,38 @@ export class OpenSockets {
       cancel();
       this.#sockets.delete(webSocket);
     });
+    this.#limitControlFrames(webSocket, request.socket);
     // Only count protocol violations here, because the `ws` library closes the connection itself (codes 1002, 1008,
     // 1009). This handler is required in any case: an unhandled `error` event would throw.
     webSocket.on('error', (error) => {
       if ('code' in error && String(error.code).startsWith('WS_ERR_')) this.#invalidFrames += 1;
     });
+  }
+
+  #limitControlFrames(webSocket: WebSocket, connection: Duplex): void {
+    let count = 0;
+    connection.prependListener('data', () => {
+      if (count > 0 && webSocket.bufferedAmount === 0) count = 0;
+    });
+    const counted = (): void => {
+      count += 1;
+      if (count !== CONTROL_FRAMES_MAX + 1) return;
+      this.#invalidFrames += 1;
+      webSocket.terminate();
+    };
+    webSocket.on('ping', counted).on('pong', counted);
+  }
+
+  /** Closes a WebSocket that was opened only to tell a web page why it is refused. No memory limit counts its data. */
+  turnAway(webSocket: WebSocket, connection: Duplex, refusal: HttpRefusal): void {
+    let bytes = 0;
+    connection.on('data', ({ length }: Buffer) => {
+      bytes += length;
+      if (bytes <= FAREWELL_BYTES || connection.destroyed) return;
+      this.#invalidFrames += 1;
+      webSocket.terminate();
+    });
+    this.turnOut(webSocket, refusal);
   }
 
   /** Rechecks the credentials of all WebSockets, and closes those that are no longer accepted. */

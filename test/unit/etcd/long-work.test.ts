@@ -69,6 +69,32 @@ test.each([
   await expect(messagesIn(text).next()).rejects.toThrow(TooManyFields);
 });
 
+test('long integers in JSON stay exact, wherever the connection divides them', async () => {
+  const text =
+    '{"é":"1234567890123456","a":[-9223372036854775807,1.2345678901234567,1],"b":9007199254740993}';
+  const expected = {
+    é: '1234567890123456',
+    a: ['-9223372036854775807', 1.234_567_890_123_456_7, 1],
+    b: '9007199254740993',
+  };
+  const body = Buffer.from(` ${text}\n${text}`);
+  for (let at = 0; at < body.length; at += 1) {
+    const chunks = Readable.from([body.subarray(0, at), body.subarray(at)]);
+    const parsed: unknown[] = [];
+    for await (const json of jsonMessagesIn(chunks, {
+      bytesMax: 1_000,
+      held: () => {},
+      turn: async () => {},
+    }))
+      parsed.push(json);
+    expect(parsed).toEqual([expected, expected]);
+  }
+});
+
+test('JSON with long integers but no commas is refused before it is complete', async () => {
+  await expect(messagesIn(`[${'1234567890123456 '.repeat(3)}`).next()).rejects.toThrow('expected a comma');
+});
+
 test('when the time budget of an event loop turn is used up, waiting callers are served in rotation', async () => {
   let [now, turn] = [0, 0];
   const turns = new Turns({

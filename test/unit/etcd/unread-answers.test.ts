@@ -2,7 +2,7 @@ import { Writable } from 'node:stream';
 
 import { expect, test, vi } from 'vitest';
 
-import type { LocalSocket } from '../../../src/etcd/link/local-socket.ts';
+import { type LocalSocket, PENDING_BYTES } from '../../../src/etcd/link/local-socket.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
@@ -100,7 +100,7 @@ test('the parts of a long answer are written one at a time, and later answers wa
   });
   const long = socket.writeTo(stream, [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')]);
   const short = socket.writeTo(stream, [Buffer.from('d')]);
-  expect(socket.bufferedAmount).toBe(4);
+  expect(socket.bufferedAmount).toBe(4 * (1 + PENDING_BYTES));
   await Promise.all([long, short]);
   expect(seen).toEqual(['a', 'b', 'c', 'd'].map((each) => `${each} with 1 waiting`));
   expect(socket.bufferedAmount).toBe(0);

@@ -58,7 +58,7 @@ test('while a read waits for memory, a stalled client is disconnected and a slow
   expect(bench.disconnected).toEqual(['stalled']);
 });
 
-test('unfinished uploads do not delay reads, and the oldest is disconnected when they use half of the memory limit', () => {
+test('unfinished uploads do not delay reads, and the largest is disconnected when they use half of the memory limit', () => {
   const bench = new MemoryBench();
   const [first, second] = ['first', 'second'].map((name) => {
     bench.clock.advance(1_000);
@@ -77,4 +77,44 @@ test('unfinished uploads do not delay reads, and the oldest is disconnected when
   expect(bench.disconnected).toEqual([]);
   bench.memory.receives(second.held, 25);
   expect(bench.disconnected).toEqual(['first']);
+});
+
+test('when memory for requests is short, the caller that holds most loses its largest connection', () => {
+  const bench = new MemoryBench();
+  bench.client('honest', 18, 'requests');
+  bench.clock.advance(1_000);
+  for (const bytes of [6, 9, 6, 6, 6]) {
+    const held = bench.memory.opened(
+      'token:many',
+      () => void bench.disconnected.push(`${bytes}`),
+      'requests',
+    );
+    bench.memory.receives(held, bytes);
+  }
+  expect(bench.disconnected).toEqual(['9']);
+});
+
+test('when all memory is used, the caller with most unread answers goes before one that has stalled longer', () => {
+  const bench = new MemoryBench();
+  bench.client('watcher', 20, 'requests');
+  bench.client('slow', 20);
+  bench.clock.advance(1_000);
+  bench.client('greedy', 61);
+  bench.memory.makeRoom();
+  expect(bench.disconnected).toEqual(['greedy']);
+});
+
+test.each([
+  ['requests', 43],
+  ['answers', 87],
+] as const)('connections without credentials go before a client that holds far more for %s', (use, bytes) => {
+  const bench = new MemoryBench();
+  bench.client('honest', bytes, use);
+  bench.clock.advance(1_000);
+  for (let count = 0; count < 100; count += 1)
+    bench.memory.receives(
+      bench.memory.opened(null, () => void bench.disconnected.push('anonymous'), 'requests'),
+      1,
+    );
+  expect(new Set(bench.disconnected)).toEqual(new Set(['anonymous']));
 });

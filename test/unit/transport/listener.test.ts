@@ -14,7 +14,7 @@ import { refuseUpgrade } from '../../../src/transport/listener/admission.ts';
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
 import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
-import type { ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
+import type { AnyRequest, ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
 import { rawRefusal } from '../../../src/transport/listener/refusals.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -90,7 +90,7 @@ async function statusOf(socket: WebSocket): Promise<number> {
   });
 }
 
-async function raw(port: Port, text: string): Promise<Socket & { said: string }> {
+async function raw(port: Port, text: string | Buffer): Promise<Socket & { said: string }> {
   const { host, port: number } = port.listener.address;
   const socket = Object.assign(connect(number, host), { said: '' });
   socket.on('error', () => {});
@@ -211,6 +211,69 @@ test('one pipelined request may wait behind an answer that is already written, a
   const socket = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(4));
   await until('the refusal', () => socket.closed);
   expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200', 'HTTP/1.1 429']);
+});
+
+test('of thousands of requests behind an unanswered one, one is refused and the others are not parsed', async () => {
+  await using port = await open({ onRequest: () => {} });
+  await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n'.repeat(1_500));
+  await until('the refusal', () => port.listener.stats().refused > 0);
+  expect(port.listener.stats().refused).toBe(1);
+});
+
+test('a chunked body without credentials is refused with 411, and its chunks are not parsed', async () => {
+  const requests: AnyRequest[] = [];
+  const isAnonymous = (sent: AnyRequest): boolean => requests.push(sent) > 0;
+  await using port = await open({ isAnonymous, onRequest: (_, response) => void response.end() });
+  const head = 'POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n';
+  const socket = await raw(port, `${head}${'1\r\nx\r\n'.repeat(1_000)}0\r\nTrailer-Field: seen\r\n\r\n`);
+  await until('the end', () => socket.closed);
+  expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual(['HTTP/1.1 411']);
+  expect(requests).toMatchObject([{ rawTrailers: [] }]);
+});
+
+test('an idle HTTP connection is kept longer than a load balancer keeps it', async () => {
+  await using port = await open({ onRequest: (_, response) => void response.end() });
+  const socket = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
+  await until('the answer', () => socket.said.includes('\r\n\r\n'));
+  expect(socket.said).toContain('Keep-Alive: timeout=130\r\n');
+});
+
+test('requests without credentials displace no other connection, and end at their deadline', async () => {
+  const clock = new ManualClock();
+  let requests = 0;
+  await using port = await open({
+    clock,
+    connectionsMax: 1,
+    isAnonymous: ({ url }) => url === '/anonymous',
+    onRequest: () => void (requests += 1),
+  });
+  const known = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
+  const anonymous = await raw(port, 'GET /anonymous HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
+  await until('both requests', () => requests === 2);
+  clock.advance(10_000);
+  await until('the deadline', () => anonymous.closed);
+  expect([known.closed, port.listener.stats().displaced]).toEqual([false, 0]);
+  known.destroy();
+});
+
+test('a WebSocket that floods the port with pings is closed', async () => {
+  await using port = await open({ clock: new ManualClock() });
+  const socket = await raw(
+    port,
+    Buffer.concat([Buffer.from(UPGRADE), Buffer.alloc(6_000, '898000000000', 'hex')]),
+  );
+  await until('the end', () => socket.closed);
+  expect(port.listener.stats().invalidFrames).toBe(1);
+});
+
+test('a web page without credentials cannot send a large message while it is told why it is refused', async () => {
+  const refusal = { status: 401, code: 'UNAUTHENTICATED', message: 'no token' } as const;
+  await using port = await open({ clock: new ManualClock(), refuse: () => refusal });
+  const upgrade = UPGRADE.replace('Host:', 'Origin: https://console.example.org\r\nHost:');
+  const frame = Buffer.concat([Buffer.from('82feffff00000000', 'hex'), Buffer.alloc(8_000)]);
+  const socket = await raw(port, Buffer.concat([Buffer.from(upgrade), frame]));
+  await until('the end', () => socket.closed);
+  expect(port.listener.stats().invalidFrames).toBe(1);
 });
 
 test('a port without an HTTP handler answers 426 and names its WebSocket subprotocol', async () => {
