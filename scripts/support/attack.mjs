@@ -43,6 +43,9 @@ import { waitFor } from './wait-for.mjs';
 const ATTACKS = fileURLToPath(new URL('../attacks/', import.meta.url));
 const PROBE = pathToFileURL(fileURLToPath(new URL('loop-probe.mjs', import.meta.url))).href;
 const ATTACKER = fileURLToPath(new URL('attack-process.mjs', import.meta.url));
+const ANONYMOUS_ATTACKER = fileURLToPath(new URL('anonymous-attack-process.mjs', import.meta.url));
+/** How long each attack runs without credentials. */
+const ANONYMOUS_MS = { full: 20_000, small: 1_000 };
 const ATTACKER_ADDRESS = '127.0.0.2';
 /** Small enough for an attack to fill in seconds, and large enough for a small cluster. */
 const HEAP_MIB = 192;
@@ -103,10 +106,34 @@ export async function attackNamed(name) {
  */
 export async function runAttack(name, size, change = {}) {
   const attack = await attackNamed(name);
+  return await measure(attack, { size, tls: false }, (cluster, leader) => {
+    const target = { cluster, leader, size: { ...attack[size], ...change }, localAddress: ATTACKER_ADDRESS };
+    return [ATTACKER, path.join(ATTACKS, `${name}.mjs`), JSON.stringify(target)];
+  });
+}
+
+/**
+ * Runs attacks one after another against nodes with TLS, without a certificate or token.
+ * @param {readonly string[]} names @param {'full' | 'small'} size @returns {Promise<Outcome>}
+ */
+export async function runAnonymously(names, size) {
+  return await measure({}, { size, tls: true }, ({ nodes }, { id: leader }) => {
+    const plan = { names, size, eachMs: ANONYMOUS_MS[size], nodes, leader, localAddress: ATTACKER_ADDRESS };
+    return [ANONYMOUS_ATTACKER, JSON.stringify(plan)];
+  });
+}
+
+/**
+ * @param {Pick<Attack, 'heapMiB' | 'nodeArgs' | 'fillsStore'>} attack @param {{ size: 'full' | 'small', tls: boolean }} setup
+ * @param {(cluster: AttackContext['cluster'], leader: Target) => readonly string[]} attacker returns the arguments of its process
+ * @returns {Promise<Outcome>}
+ */
+async function measure(attack, { size, tls }, attacker) {
   const isSmall = size === 'small';
   const heap = isSmall ? ` --max-old-space-size=${attack.heapMiB ?? HEAP_MIB}` : '';
   const turns = await mkdtemp(path.join(tmpdir(), 'quorate-turns-'));
   const cluster = await Cluster.plan({
+    tls,
     args: isSmall ? (attack.nodeArgs ?? []) : [],
     env: { NODE_OPTIONS: `--import ${PROBE}${heap}`, QUORATE_LOOP_PROBE: turns },
   });
@@ -116,19 +143,15 @@ export async function runAttack(name, size, change = {}) {
     await cluster.startAll();
     const leader = await cluster.leader();
     const { term } = await leader.status();
-    honest = await HonestClients.start(cluster.endpoints);
+    honest = await HonestClients.start(cluster.endpoints, cluster.backend.clientKeys);
     await pause(WARM_UP_MS[size]);
     honest.takeRate();
     await pause(BEFORE_MS);
     const before = honest.takeRate();
     const beganAt = Date.now();
     const nodes = cluster.nodes.map(({ id, client, peer }) => ({ id, client, peer }));
-    await attackWith(path.join(ATTACKS, `${name}.mjs`), {
-      cluster: { nodes, endpoints: cluster.endpoints },
-      leader: { id: leader.id, client: leader.client, peer: leader.peer },
-      size: { ...attack[size], ...change },
-      localAddress: ATTACKER_ADDRESS,
-    });
+    const target = { id: leader.id, client: leader.client, peer: leader.peer };
+    await attackWith(attacker({ nodes, endpoints: cluster.endpoints }, target));
     const during = honest.takeRate();
     const ended = cluster.nodes.filter((node) => !node.alive).map((node) => `${node.id}:\n${node.tail(20)}`);
     const peaks = await Promise.all(cluster.alive.map(({ pid }) => peakResidentMiB(pid)));
@@ -148,9 +171,9 @@ export async function runAttack(name, size, change = {}) {
   }
 }
 
-/** @param {string} file @param {Omit<AttackContext, 'signal'>} target */
-async function attackWith(file, target) {
-  const child = spawn(process.execPath, [ATTACKER, file, JSON.stringify(target)], {
+/** @param {readonly string[]} args */
+async function attackWith(args) {
+  const child = spawn(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
   // A real attacker has processors of its own. This one must not take those of the honest clients.
@@ -172,10 +195,11 @@ class HonestClients {
     this.#loops = clients.map((db, place) => this.#write(db, place));
   }
 
-  /** @param {string} endpoints */
-  static async start(endpoints) {
+  /** @param {string} endpoints @param {string | null} tls the folder with a client's certificates */
+  static async start(endpoints, tls) {
+    const options = tls === null ? {} : { tls };
     return new HonestClients(
-      await Promise.all(Array.from({ length: HONEST_CLIENTS }, () => connect(endpoints))),
+      await Promise.all(Array.from({ length: HONEST_CLIENTS }, () => connect(endpoints, options))),
     );
   }
 

@@ -1,9 +1,16 @@
 /**
  * Runs each attack of scripts/attacks/ at its small size. The nodes have a small heap, so that each takes only seconds.
  */
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 
-import { attackNamed, attackNames, faultsOf, missesOf, runAttack } from '../../scripts/support/attack.mjs';
+import {
+  attackNamed,
+  attackNames,
+  faultsOf,
+  missesOf,
+  runAnonymously,
+  runAttack,
+} from '../../scripts/support/attack.mjs';
 import { testOverTrials } from '../support/trials.ts';
 
 /** Not a guarantee, only a timeout. On a busy machine it takes a minute to fill the memory of three nodes. */
@@ -21,3 +28,10 @@ for (const name of await attackNames()) {
     for (const miss of missesOf(outcome, attack)) bound(() => expect.fail(miss));
   });
 }
+
+test('no attack ends a node with TLS when it is made without credentials', {
+  tags: ['linux', 'long'],
+  timeout: TIMEOUT_MS,
+}, async () => {
+  expect(faultsOf(await runAnonymously(await attackNames(), 'small'))).toEqual([]);
+});
