@@ -33,6 +33,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
  * @property {readonly string[]} contested
  * @property {readonly { peer: string, index: number, stopped: string | null, message: string }[]} forks
  * @property {number} connections
+ * @property {Readonly<Record<string, number>>} unauthenticated
  * @property {number} uptimeMs of its process
  * @property {number | null} backupMsAgo
  */

@@ -1,11 +1,12 @@
 /**
  * Runs attacks without credentials against nodes with TLS: `node anonymous-attack-process.mjs PLAN`. The plan is JSON
  * (attack.mjs). The node refuses most of what they send, so an attack that fails begins again until its time is over.
+ * Each runs in a thread of its own, because one that waits for an answer cannot be stopped otherwise.
  */
-import os from 'node:os';
+import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
+import { parentPort, Worker, workerData } from 'node:worker_threads';
 
-import { attackNamed } from './attack.mjs';
 import { relayTo } from './tls-relay.mjs';
 
 /** @typedef {import('./attack.mjs').Target} Target */
@@ -13,33 +14,42 @@ import { relayTo } from './tls-relay.mjs';
 const AGAIN_MS = 10;
 
 /** @type {{ names: string[], size: 'full' | 'small', eachMs: number, nodes: Target[], leader: string, localAddress: string }} */
-const { names, size, eachMs, localAddress, ...plan } = JSON.parse(process.argv[2] ?? '');
-os.setPriority(19);
-// The attacks expect to be served, and so do not handle every error of a refused connection.
-process.on('uncaughtException', () => {});
-const nodes = await Promise.all(
-  plan.nodes.map(async ({ id, client, peer }) => ({
-    id,
-    client: await relayTo(client, localAddress),
-    peer: await relayTo(peer, localAddress),
-  })),
-).catch(fail);
-const cluster = { nodes, endpoints: `quorate://${nodes.map(({ client }) => client).join(',')}` };
-const leader = nodes.find(({ id }) => id === plan.leader) ?? fail(`no node ${plan.leader}`);
-for (const name of names) {
-  const attack = await attackNamed(name).catch(fail);
-  const signal = AbortSignal.timeout(eachMs);
-  const over = pause(eachMs);
-  while (!signal.aborted) {
-    const run = attack.run({ cluster, leader, size: attack[size] ?? attack.full, localAddress, signal });
-    await Promise.race([run.catch(() => {}), over]);
+const plan = JSON.parse(process.argv[2] ?? '');
+if (parentPort === null) await runAll();
+else await repeat(workerData, parentPort);
+
+async function runAll() {
+  const nodes = await Promise.all(
+    plan.nodes.map(async ({ id, client, peer }) => ({
+      id,
+      client: await relayTo(client, plan.localAddress),
+      peer: await relayTo(peer, plan.localAddress),
+    })),
+  );
+  for (const name of plan.names) {
+    const argv = process.argv.slice(2);
+    const worker = new Worker(new URL(import.meta.url), { argv, workerData: { name, nodes } });
+    await once(worker, 'message');
+    await pause(plan.eachMs);
+    await worker.terminate();
+  }
+  process.exit(0);
+}
+
+/** @param {{ name: string, nodes: Target[] }} task @param {import('node:worker_threads').MessagePort} parent */
+async function repeat({ name, nodes }, parent) {
+  /** @type {{ attack: import('./attack.mjs').Attack }} */
+  const { attack } = await import(new URL(`../attacks/${name}.mjs`, import.meta.url).href);
+  const leader = nodes.find(({ id }) => id === plan.leader);
+  if (leader === undefined) throw new Error(`no node ${plan.leader}`);
+  const cluster = { nodes, endpoints: `quorate://${nodes.map(({ client }) => client).join(',')}` };
+  const { signal } = new AbortController();
+  const size = attack[plan.size] ?? attack.full;
+  // The attacks expect to be served, and so do not handle every error of a refused connection.
+  process.on('uncaughtException', () => {});
+  parent.postMessage('begun', []);
+  for (;;) {
+    await attack.run({ cluster, leader, size, localAddress: plan.localAddress, signal }).catch(() => {});
     await pause(AGAIN_MS);
   }
-}
-process.exit(0);
-
-/** @param {unknown} reason @returns {never} */
-function fail(reason) {
-  process.stderr.write(`${String(reason)}\n`);
-  process.exit(1);
 }

@@ -25,6 +25,7 @@
  * @property {number} elections terms that began meanwhile
  * @property {number} longestTurnMs of the event loop of any node, in processor time
  * @property {number} peakMiB resident memory of the largest node
+ * @property {number} unauthenticated requests that the nodes refused for lack of credentials
  * @property {number} share honest clients' throughput during the attack, as a share of that before
  */
 import { spawn } from 'node:child_process';
@@ -45,7 +46,7 @@ const PROBE = pathToFileURL(fileURLToPath(new URL('loop-probe.mjs', import.meta.
 const ATTACKER = fileURLToPath(new URL('attack-process.mjs', import.meta.url));
 const ANONYMOUS_ATTACKER = fileURLToPath(new URL('anonymous-attack-process.mjs', import.meta.url));
 /** How long each attack runs without credentials. */
-const ANONYMOUS_MS = { full: 20_000, small: 1_000 };
+const ANONYMOUS_MS = { full: 20_000, small: 500 };
 const ATTACKER_ADDRESS = '127.0.0.2';
 /** Small enough for an attack to fill in seconds, and large enough for a small cluster. */
 const HEAP_MIB = 192;
@@ -155,13 +156,15 @@ async function measure(attack, { size, tls }, attacker) {
     const during = honest.takeRate();
     const ended = cluster.nodes.filter((node) => !node.alive).map((node) => `${node.id}:\n${node.tail(20)}`);
     const peaks = await Promise.all(cluster.alive.map(({ pid }) => peakResidentMiB(pid)));
-    const terms = ended.length > 0 ? [] : (await cluster.wholeAgain()).map((status) => status.term);
+    const statuses = ended.length > 0 ? [] : await cluster.wholeAgain();
+    const refusals = statuses.flatMap((status) => Object.values(status.unauthenticated));
     if (ended.length === 0 && attack.fillsStore !== true) await honest.served();
     return {
       ended,
-      elections: Math.max(term, ...terms) - term,
+      elections: Math.max(term, ...statuses.map((status) => status.term)) - term,
       longestTurnMs: await longestTurnMs(turns, beganAt),
       peakMiB: Math.round(Math.max(...peaks)),
+      unauthenticated: refusals.reduce((sum, count) => sum + count, 0),
       share: during / before,
     };
   } finally {

@@ -33,5 +33,7 @@ test('no attack ends a node with TLS when it is made without credentials', {
   tags: ['linux', 'long'],
   timeout: TIMEOUT_MS,
 }, async () => {
-  expect(faultsOf(await runAnonymously(await attackNames(), 'small'))).toEqual([]);
+  const outcome = await runAnonymously(await attackNames(), 'small');
+  expect(faultsOf(outcome)).toEqual([]);
+  expect(outcome.unauthenticated, 'the attacks reached the nodes').toBeGreaterThan(0);
 });
