@@ -34,7 +34,9 @@ test('a wiped node does not vote before it has caught up, whatever its role was'
   expect((await db.get('after'))?.text()).toBe('wipe');
 });
 
-test('two wiped nodes do not form a second cluster beside the remaining node', async () => {
+test('two wiped nodes do not form a second cluster beside the remaining node', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster();
   await written(cluster);
   const [left, ...wiped] = await cluster.followers();
@@ -62,7 +64,9 @@ test("a node does not start from a copy of another node's directory", async () =
   expect((await copy.exit).code).not.toBe(0);
 });
 
-test('a copy that runs beside its original is detected and reported, and no acknowledged write is lost', async () => {
+test('a copy that runs beside its original is detected and reported, and no acknowledged write is lost', {
+  tags: ['long'],
+}, async () => {
   await using cluster = await startCluster({ name: 'copied' });
   await using elsewhere = await planCluster();
   const db = await written(cluster);
@@ -89,7 +93,7 @@ test('a copy that runs beside its original is detected and reported, and no ackn
   expect(new Set(states).size, states.join('\n')).toBe(1);
 });
 
-test('two clusters with the same name do not mix', async () => {
+test('two clusters with the same name do not mix', { tags: ['long'] }, async () => {
   await using mine = await startCluster({ name: 'same' });
   await using other = await startCluster({ name: 'same' });
   const db = await written(mine);

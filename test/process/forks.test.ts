@@ -128,8 +128,10 @@ test('no client or command chooses between a cluster and the old copy of a remov
   }
   // On a busy machine the second node can answer after the client has settled, which gives a warning instead.
   const conflict = await connect(`quorate://${endpoints}`).then(
-    async (db) =>
-      await waitFor('the warning', () => db.status().conflict ?? undefined).finally(() => db.close()),
+    async (settled) => {
+      await using db = settled;
+      return await waitFor('the warning', () => db.status().conflict ?? undefined);
+    },
     (error: unknown) => error,
   );
   expect(conflict).toMatchObject({ code: 'WRONG_CLUSTER' });

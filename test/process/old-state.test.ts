@@ -17,7 +17,9 @@ function spoil(node: RunningNode): WeakRef<object> {
   return new WeakRef(machine.changes);
 }
 
-test('a node that has followed, led, compacted its log and served every API releases its old state for a fetched one', async () => {
+test('a node that has followed, led, compacted its log and served every API releases its old state for a fetched one', {
+  tags: ['long'],
+}, async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   await using nodes = await Nodes.start();
@@ -41,7 +43,8 @@ test('a node that has followed, led, compacted its log and served every API rele
   });
   await own.get('key', { level: 'bounded', maxStalenessMs: 1_000 });
   await own.lock('job');
-  await using _cache = await own.cache({ prefix: '' });
+  await using cache = await own.cache({ prefix: '' });
+  expect(cache).toBeDefined();
   const hangUp = new AbortController();
   const options = { headers: { 'quorate-request': '1' }, signal: hangUp.signal };
   const post = (message: object) => ({ ...options, method: 'POST', body: JSON.stringify(message) });

@@ -113,6 +113,7 @@ const COPIES: readonly {
 
 test.each(COPIES)(
   'an older copy $name is detected, and no acknowledged write is lost',
+  { tags: ['long'] },
   async ({ since, says }) => {
     await using cluster = await startCluster();
     const db = await cluster.connect();

@@ -81,7 +81,9 @@ test('a client and a node with revoked certificates are disconnected at once, an
   await other.put('a', 'after');
 });
 
-test('open connections are closed when their token is revoked or the CA of their certificate is replaced', async () => {
+test('open connections are closed when their token is revoked or the CA of their certificate is replaced', {
+  tags: ['long'],
+}, async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
   const { folder } = cluster.backend;
@@ -116,7 +118,9 @@ async function codeOf(call: Promise<unknown>): Promise<string | null> {
   return failure instanceof QuorateError ? failure.code : null;
 }
 
-test('the result of an unknown write is available only to the caller that sent it', async () => {
+test('the result of an unknown write is available only to the caller that sent it', {
+  tags: ['long'],
+}, async () => {
   const { cluster, authority, tls, url, argsOf } = await secured();
   await using _ = cluster;
   const others = await writeKeys(

@@ -25,7 +25,7 @@ const EDGES = [
 ];
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 /** The seeds of `npm test`. */
-const SHORT = [...FULL.slice(0, 1), ...LIGHT.slice(0, 6), ...EVERY_LEVEL.slice(0, 2), ...EDGES.slice(3, 5)];
+const SHORT = [...FULL.slice(0, 1), ...LIGHT.slice(0, 2), ...EVERY_LEVEL.slice(0, 1), ...EDGES.slice(3, 5)];
 const FRESH =
   FRESH_SEED === null
     ? []

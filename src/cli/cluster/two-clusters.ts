@@ -37,7 +37,7 @@ export function twoClusters(nodes: readonly Answering[]): string | null {
 function twoLeaders(
   up: readonly (NonNullable<Answering['status']> & { readonly client: string })[],
 ): string | null {
-  const leaders = up.filter(({ id, leader }) => id === leader);
+  const leaders = up.filter((node) => node.id === node.leader && knows(node, node));
   const strangers = leaders.filter((one) =>
     leaders.some((other) => one !== other && !knows(one, other) && !knows(other, one)),
   );

@@ -75,10 +75,13 @@ export function leaderAmong(links: Iterable<Link>): string | null {
  */
 export function hasTwoLeaders(links: readonly Link[]): boolean {
   const leaders = links.filter(({ nodeId, view }) => view.leader === nodeId);
-  const knows = (one: Link, other: Link): boolean => one.view.members.some(({ id }) => id === other.nodeId);
   return leaders.some((one) =>
     leaders.some((other) => one !== other && !knows(one, other) && !knows(other, one)),
   );
+}
+
+function knows({ view }: Link, other: Link): boolean {
+  return view.members.some(({ id }) => id === other.nodeId);
 }
 
 /**

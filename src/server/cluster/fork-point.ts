@@ -88,6 +88,9 @@ export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex, is
 
 /** Whether a majority of one list of voters can have no node in common with a majority of the other. */
 function canBothLead(one: readonly MemberId[], other: readonly MemberId[]): boolean {
-  const majorityOf = ({ length }: readonly MemberId[]): number => (length >> 1) + 1;
   return majorityOf(one) + majorityOf(other) <= new Set([...one, ...other]).size;
+}
+
+function majorityOf({ length }: readonly MemberId[]): number {
+  return (length >> 1) + 1;
 }

@@ -59,11 +59,12 @@ test.each<readonly [string, LogOutline, LogOutline]>([
   }
 });
 
+const stops = (hasLeader: boolean, isLasting: boolean): readonly boolean[] => [
+  mustStop(side(7, hasLeader), side(9, hasLeader), 5, isLasting),
+  mustStop(side(9, hasLeader), side(7, hasLeader), 5, isLasting),
+];
+
 test('with the same voters, neither side stops without a leader, and one does if both keep theirs', () => {
-  const stops = (hasLeader: boolean, isLasting: boolean): readonly boolean[] => [
-    mustStop(side(7, hasLeader), side(9, hasLeader), 5, isLasting),
-    mustStop(side(9, hasLeader), side(7, hasLeader), 5, isLasting),
-  ];
   expect(stops(false, true)).toEqual([false, false]);
   expect(stops(true, false)).toEqual([false, false]);
   expect(stops(true, true)).toEqual([true, false]);
