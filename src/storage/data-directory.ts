@@ -309,8 +309,9 @@ export class DataDirectory {
    * snapshot, as after a restart.
    */
   async openLog(genesisMembership: Membership): Promise<LogStore> {
-    if (this.#log !== null && !this.#log.isReleased)
-      throw new Error('the log is open already, or has failed');
+    // After a failed write, LevelDB may acknowledge writes that it then loses. Only a new process may open it again.
+    if (this.#log?.failure) throw this.#log.failure;
+    if (this.#log !== null && !this.#log.isReleased) throw new Error('the log is open already');
     const { place, options } = this.#parts;
     this.#log = await openLog({
       engine: this.#engine,

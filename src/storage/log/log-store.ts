@@ -122,6 +122,11 @@ export class DurableLog implements LogStore {
     return this.#released;
   }
 
+  /** The error that stopped the log; null if there is none. It may come from a write that no caller awaited. */
+  get failure(): Error | null {
+    return this.#failure;
+  }
+
   write(write: Write, done: Done): void {
     assert(!this.#closed, 'the log is closed');
     assert(!this.#busy || (this.#isOwn && this.#afterOwn === null), 'one write is in flight at a time');

@@ -54,7 +54,7 @@ describe('a data directory with snapshots', () => {
     await rm(path.join(folder, 'log', 'LOCK'));
     expect(await refusal(written(log, append(commands(1, 9, 1))))).toBe('DATA_LOCKED');
     await log.close();
-    await expect(directory.openLog(MEMBERS)).rejects.toThrow('or has failed');
+    expect(await refusal(directory.openLog(MEMBERS))).toBe('DATA_LOCKED');
   });
 
   it('is refused as corrupt if its identity is missing, even if its log is missing too', async () => {
