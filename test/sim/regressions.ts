@@ -6,10 +6,10 @@ export interface Regression {
   /** For seeds that are older than snapshots. */
   readonly snapshots?: 'never';
   readonly watches?: 'never';
-  /** For seeds that are older than locks. */
-  readonly locks?: 'never';
-  /** For seeds that are older than the faults of draw-extras.ts. */
-  readonly extras?: 'never';
+  /** `never` for seeds that are older than locks. */
+  readonly locks?: 'often' | 'never';
+  /** `never` for seeds that are older than the faults of draw-extras.ts. */
+  readonly extras?: 'often' | 'never';
   readonly reads?: 'every';
   /** The kinds as `quorate sim` names them. */
   readonly kinds?: readonly string[];
@@ -214,4 +214,29 @@ export const REGRESSIONS: readonly Regression[] = [
     ],
     found: 'the simulator expected an answer from a cluster whose only directory it had emptied',
   },
+  {
+    seed: 387_147_618,
+    minutes: 2,
+    size: 3,
+    watches: 'never',
+    locks: 'never',
+    extras: 'often',
+    found:
+      'a node whose idle log had failed ended with INTERNAL, not IO_FAILED, when it installed a snapshot',
+  },
+  ...[388_086_360, 238_603_876].map(
+    (seed): Regression => ({
+      seed,
+      minutes: 5,
+      size: 3,
+      load: 'light',
+      watches: 'never',
+      locks: 'often',
+      kinds:
+        'growth second-init older-copies emptied-directories rolling-replacement restored-backup crash partition stop damage'.split(
+          ' ',
+        ),
+      found: 'the simulator damaged the slot of the watermark file that was the only trace of a lost batch',
+    }),
+  ),
 ];

@@ -44,7 +44,8 @@ export function inflict(device: Device, damage: Damage): boolean {
 function attempt(device: Device, damage: Damage): boolean {
   switch (damage.kind) {
     case 'bit flip':
-      if (damage.of === 'file') return flipInFile(device, () => true);
+      if (damage.of === 'file')
+        return flipInFile(device, (name) => name !== WATERMARK_FILE || !lacksCountedBatches(device));
       if (damage.of === 'snapshot') return flipInFile(device, (name) => snapshotOf(name) !== null);
       return flipInRecord(device, damage.of);
     case 'lost record':
@@ -148,11 +149,28 @@ function goesWithTheEnd(change: Change): boolean {
  * node's count of durable batches).
  */
 function unrecorded({ image }: Device): number {
-  const last = image.records.at(image.records.size - 1);
-  const file = image.files.get(WATERMARK_FILE);
-  const recorded = file === undefined ? 0 : (readSlots(file).newest?.writes ?? 0);
+  const writes = writesInLog(image);
+  return writes === null ? 0 : writes - writesInWatermark(image);
+}
+
+/**
+ * Whether the log has lost batches that the watermark file counts. The file's newest slot may then be the only trace of
+ * the loss. Damage to that slot would hide it, because a node must take an unreadable slot for a torn write
+ * (docs/guarantees.md, "What is not guaranteed").
+ */
+function lacksCountedBatches({ image }: Device): boolean {
+  return (writesInLog(image) ?? 0) < writesInWatermark(image);
+}
+
+function writesInLog({ records }: Device['image']): number | null {
+  const last = records.at(records.size - 1);
   const state = last === undefined ? null : stateOf(last);
-  return state?.kind === 'sound' ? state.state.writes - recorded : 0;
+  return state?.kind === 'sound' ? state.state.writes : null;
+}
+
+function writesInWatermark({ files }: Device['image']): number {
+  const file = files.get(WATERMARK_FILE);
+  return file === undefined ? 0 : (readSlots(file).newest?.writes ?? 0);
 }
 
 /**
