@@ -42,6 +42,11 @@ function behindShell(program: string): readonly string[] {
   return ['--', 'sh', '-c', '"$0" -e "$1"; exit 4', process.execPath, program];
 }
 
+/** Runs the program under `timeout`, which moves itself and the program into a new process group. */
+function inOtherGroup(program: string): readonly string[] {
+  return ['--', 'sh', '-c', 'timeout 100 "$0" -e "$1"; exit 4', process.execPath, program];
+}
+
 async function withCluster(use: (cluster: Cluster, db: Database, lock: readonly string[]) => Promise<void>) {
   await using cluster = await startCluster({ nodes: 1 });
   await use(cluster, await cluster.connect(), ['lock', 'jobs', '--endpoints', cluster.endpoints]);
@@ -120,6 +125,20 @@ test.each([
     expect(await first.ended).toMatchObject({ code: 8 });
   });
 });
+
+test.each(['SIGSTOP', 'SIGTERM', 'SIGKILL'] as const)(
+  'after %s to the holder, a process in another process group has ended before the next holder runs',
+  async (signal) => {
+    await withCluster(async (_, __, lock) => {
+      await using first = new Running([...lock, '--ttl', '3s', ...inOtherGroup(SIGNAL_IGNORED)]);
+      const [, pid] = await first.prints(/pid (\d+)/u);
+      first.signal(signal);
+      const seen = await seenByNextHolder(lock, pid);
+      first.signal('SIGCONT');
+      expect(seen).toBe('ended\n');
+    });
+  },
+);
 
 test('the command of a holder that is paused as it starts the command has ended before the next holder runs', async () => {
   await withCluster(async (_, __, lock) => {

@@ -2,9 +2,10 @@
  * Tracks a command and all processes that it starts, so that they can be signalled together. For example, with
  * `sh -c 'a && b'`, a signal to the shell alone would leave its child running.
  *
- * Normally the command gets its own process group. In Node.js that requires a new Unix session, which has no terminal.
- * A command that reads from the terminal therefore stays in the current session, and its processes are identified by an
- * environment variable that they inherit.
+ * Normally the command gets its own Unix session and process group. The session also covers programs such as `timeout`
+ * and shells with job control, which make further process groups. A new session has no terminal. A command that reads
+ * from the terminal therefore stays in the current session, and its processes are identified by an environment variable
+ * that they inherit.
  */
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -33,14 +34,17 @@ export function processGroupFor(hasTerminal: boolean): ProcessGroup {
 const GROUP: Omit<ProcessGroup, 'env' | 'mark'> = {
   detached: true,
   signal: ({ pid }, signal) => {
-    if (pid !== undefined) sent(-pid, signal);
+    if (pid === undefined) return;
+    sent(-pid, signal);
+    const others = runningProcesses().filter(({ session, group }) => session === pid && group !== pid);
+    for (const group of new Set(others.map((each) => each.group))) sent(-group, signal);
   },
   isAlive: ({ pid }) => {
-    if (pid === undefined || !sent(-pid, 0)) return false;
-    // The test with signal 0 above also succeeds for zombie processes, which may never be reaped in a container. On
-    // Linux, therefore, check in /proc that the group has a live process.
+    if (pid === undefined) return false;
+    // Signal 0 also succeeds for zombie processes, which may never be reaped in a container. So it is used only where
+    // /proc is missing.
     const isLinux = factsOf(process.pid) !== null;
-    return !isLinux || runningProcesses().some(({ group }) => group === pid);
+    return isLinux ? runningProcesses().some(({ session }) => session === pid) : sent(-pid, 0);
   },
   target: (pid) => -pid,
 };

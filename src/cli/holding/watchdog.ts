@@ -9,7 +9,7 @@ import type { ChildProcess } from 'node:child_process';
 export interface Mark {
   /** In their environment, as `NAME=value`. */
   readonly variable: string;
-  /** Their Unix session, if they have no process group of their own. */
+  /** Their Unix session; null if the command begins one of its own. */
   readonly session: number | null;
 }
 
@@ -30,6 +30,7 @@ function attempt(action) {
 }
 function isMarked(pid) {
   const session = Number(readFileSync('/proc/' + pid + '/stat', 'latin1').split(') ').at(-1).split(' ')[3]);
+  if (facts.target < 0) return session === -facts.target;
   if (facts.target !== undefined && session !== facts.session) return false;
   return readFileSync('/proc/' + pid + '/environ', 'latin1').split('\\0').includes(facts.variable);
 }
@@ -71,7 +72,7 @@ export class Watchdog implements Disposable {
     this.#send(mark);
   }
 
-  /** `target` is the process id to kill, or a negative process group id. */
+  /** `target` is the process id to kill, or the negated id of the command's own session and process group. */
   watch(target: number): void {
     this.#send({ target });
   }
