@@ -77,11 +77,7 @@ test.each(['a1', 'z1'])(
   { tags: ['long'] },
   async (name) => {
     await using cluster = await startCluster({ nodes: 1 });
-    const [founder] = cluster.nodes;
-    if (founder === undefined) expect.unreachable('there is a founder');
-    await founder.stop();
-    await cp(founder.dataDir, copyOf(founder), { recursive: true });
-    await founder.start();
+    const founder = await copiedFounder(cluster);
     const others = [await cluster.backend.newcomer(name), await cluster.backend.newcomer(`${name}2`)];
     for (const node of others) {
       node.launch();
@@ -102,15 +98,35 @@ test.each(['a1', 'z1'])(
   },
 );
 
+test('an old copy of the founder stops beside a single other member, and the newer directory serves again', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const founder = await copiedFounder(cluster);
+  const second = await cluster.backend.newcomer('n2');
+  second.launch();
+  expect((await quorate(['member', 'add', second.id, '--endpoints', founder.client])).code).toBe(0);
+  await putKeys([second], 'later', 5);
+  await founder.stop();
+  const newer = `${founder.dataDir}.newer`;
+  await cp(founder.dataDir, newer, { recursive: true });
+  await putBack(founder);
+  founder.launch();
+  await stopped(founder);
+
+  await founder.stop();
+  await rm(founder.dataDir, { recursive: true });
+  await cp(newer, founder.dataDir, { recursive: true });
+  await founder.start();
+  await using db = await cluster.connect();
+  expect((await db.get('later/4'))?.text()).toBe('later');
+});
+
 test('no client or command chooses between a cluster and the old copy of a removed founder, which no node dials', {
   tags: ['long'],
 }, async () => {
   await using cluster = await startCluster({ nodes: 1 });
-  const [founder] = cluster.nodes;
-  if (founder === undefined) expect.unreachable('there is a founder');
-  await founder.stop();
-  await cp(founder.dataDir, copyOf(founder), { recursive: true });
-  await founder.start();
+  const founder = await copiedFounder(cluster);
   const heir = await cluster.backend.newcomer('n2');
   heir.launch();
   expect((await quorate(['member', 'add', heir.id, '--endpoints', founder.client])).code).toBe(0);
@@ -136,6 +152,15 @@ test('no client or command chooses between a cluster and the old copy of a remov
   );
   expect(conflict).toMatchObject({ code: 'WRONG_CLUSTER' });
 });
+
+/** Saves a copy of the only node's directory, and returns that node. */
+async function copiedFounder({ nodes: [founder] }: Cluster): Promise<LocalNode> {
+  if (founder === undefined) expect.unreachable('there is a founder');
+  await founder.stop();
+  await cp(founder.dataDir, copyOf(founder), { recursive: true });
+  await founder.start();
+  return founder;
+}
 
 /**
  * Lets a majority lose writes: some of its nodes have missed them, and one is replaced by an older copy. That majority

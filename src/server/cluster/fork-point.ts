@@ -13,6 +13,7 @@
  * Each proof holds whenever the two outlines were made, so an outdated outline never causes a false alarm.
  */
 import type { LogIndex, LogOutline, MemberId, TermRun } from '../../raft/contract/types.ts';
+import { nameOf } from '../../wire/names/member-id.ts';
 
 /**
  * Returns the first index at which the two logs differ, if that is proof of a fork. Otherwise returns null, also if the
@@ -69,7 +70,8 @@ export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
  *
  *   the side stops that                                  because
  *   still has the voters of the fork, while the other    it is an old copy, and counts the votes of former members
- *   has new ones that can form a majority without it
+ *   has new ones that can form a majority without it,
+ *   or while it is the only voter
  *   has no leader                                        the other side has a majority
  *   has fewer voters, if both have a leader              a lone old copy may have been given members of its own
  *   has the lower term id, if both keep their leader     a node runs twice, and one of the two sides has to stop
@@ -78,17 +80,22 @@ export function isSameRun(one: TermRun, other: TermRun | undefined): boolean {
  */
 export function mustStop(own: LogOutline, other: LogOutline, index: LogIndex, isLasting: boolean): boolean {
   const hasChanged = ({ votersIndex }: LogOutline): boolean => votersIndex >= index;
-  if (hasChanged(own) !== hasChanged(other) && canBothLead(own.voters, other.voters))
-    return hasChanged(other);
+  if (hasChanged(own) !== hasChanged(other)) {
+    const isAlone = (hasChanged(own) ? other : own).voters.length === 1;
+    if (isAlone || canBothLead(own.voters, other.voters)) return hasChanged(other);
+  }
   if (!own.hasLeader || !other.hasLeader) return other.hasLeader;
   if (own.voters.length !== other.voters.length) return own.voters.length < other.voters.length;
   const idOf = ({ terms }: LogOutline): number => terms.findLast(({ from }) => from <= index)?.id ?? 0;
   return isLasting && idOf(own) < idOf(other);
 }
 
-/** Whether a majority of one list of voters can have no node in common with a majority of the other. */
+/**
+ * Whether a majority of one list of voters can have no node in common with a majority of the other. A node whose disk
+ * was replaced has a new member id, but is still one node.
+ */
 function canBothLead(one: readonly MemberId[], other: readonly MemberId[]): boolean {
-  return majorityOf(one) + majorityOf(other) <= new Set([...one, ...other]).size;
+  return majorityOf(one) + majorityOf(other) <= new Set([...one, ...other].map(nameOf)).size;
 }
 
 function majorityOf({ length }: readonly MemberId[]): number {

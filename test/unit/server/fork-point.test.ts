@@ -50,6 +50,12 @@ test.each<readonly [string, LogOutline, LogOutline]>([
   ],
   ['has removed a voter, and has no majority without the other side', side(9, false, 'AB', 8), side(7, true)],
   ['has added a voter, and has no majority without the other side', side(9, false, 'ABCD', 8), side(7, true)],
+  ['leads alone, although the other has no majority without it', side(9, true, 'A'), side(7, false, 'AB', 8)],
+  [
+    'has no leader, although its disk was replaced after the fork',
+    { ...side(9, false, 'ABC', 8), voters: ['A#2', 'B#1', 'C#1'].map(asMemberId) },
+    { ...side(7, true), voters: ['A#1', 'B#1', 'C#1'].map(asMemberId) },
+  ],
   ['leads the voters from before a removal', side(9, true), side(7, true, 'A', 8)],
   ['has changed its voters too, and later, but has fewer', side(9, true, 'AD', 19), side(7, true, 'ABC', 8)],
 ])('the node stops that %s', (_name, loser, winner) => {
