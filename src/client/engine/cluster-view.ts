@@ -70,14 +70,21 @@ export function leaderAmong(links: Iterable<Link>): string | null {
 }
 
 /**
- * Whether two nodes lead, and neither is a member for the other. One of them then runs on an old copy from before its
- * removal, which has the same cluster id.
+ * Whether two nodes lead different histories, because one runs on an old copy with the same cluster id. That is so if
+ * neither is a member for the other. It is also so if one is its own only member and the other has a newer membership,
+ * since only the first could have made that change.
  */
 export function hasTwoLeaders(links: readonly Link[]): boolean {
   const leaders = links.filter(({ nodeId, view }) => view.leader === nodeId);
   return leaders.some((one) =>
-    leaders.some((other) => one !== other && !knows(one, other) && !knows(other, one)),
+    leaders.some(
+      (other) => one !== other && !knows(one, other) && (!knows(other, one) || isLoneCopy(one, other)),
+    ),
   );
+}
+
+function isLoneCopy({ view }: Link, other: Link): boolean {
+  return view.members.length === 1 && view.membersIndex < other.view.membersIndex;
 }
 
 function knows({ view }: Link, other: Link): boolean {

@@ -25,6 +25,17 @@ describe('a client whose addresses lead to two clusters', () => {
     expect(ALL.flatMap((address) => bench.sentTo(address))).toEqual([]);
   });
 
+  test.each([
+    ['an older membership than the other leader is an old copy', 0, 'WRONG_CLUSTER not-applied'],
+    ['a newer membership has replaced the other leader', 9, undefined],
+  ])('decides that a leader that is its own only member and has %s', (_name, membersIndex, result) => {
+    const bench = new EngineBench();
+    const write = bench.submit(WRITE);
+    const [alone, grown] = [topology(3, 'n1', ['a:1'], membersIndex), topology(2, 'n2', ALL, 5)];
+    for (const address of ALL) bench.welcome(address, { topology: address === 'a:1' ? alone : grown });
+    expect(bench.result(write)).toBe(result);
+  });
+
   test('uses the one that its options name, without waiting or warning', () => {
     const bench = new EngineBench({ clusterId: 'c1' });
     const write = bench.submit(WRITE);
