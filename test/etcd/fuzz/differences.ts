@@ -106,8 +106,14 @@ export function listedRefusal(question: Question, answer: Json): string | null {
   return REFUSALS.find((each) => each.message.test(reason) && each.applies(question))?.row ?? null;
 }
 
-/** Whether a request is not sent, because Quorate accepts it and the stores would differ afterwards. */
-export function isLeftOut(rpc: Question['rpc'], request: Fields, revision: number): boolean {
+/** Whether a request is not sent, because Quorate accepts it and etcd would refuse it or change its store otherwise. */
+export function isLeftOut(
+  rpc: Question['rpc'],
+  request: Fields,
+  { revision, compacted }: { readonly revision: number; readonly compacted: number },
+): boolean {
+  // "hash of the keys"
+  if (rpc === rpcs.HASH_KV) return compacted > 0 && request['revision'] === BigInt(compacted);
   // "`Proclaim` and `Resign` with lease 0"
   if (rpc === rpcs.PROCLAIM || rpc === rpcs.RESIGN) return Object(request['leader']).lease === 0n;
   if (rpc !== rpcs.TXN) return false;
@@ -149,5 +155,8 @@ export function withoutListed(question: Question, answer: Json): Json {
 const SEVERAL = /key not found|lease not found|required revision|duplicate key/u;
 
 function hasFlaws(question: Question): boolean {
-  return count(question, 'success', 'failure') > 1;
+  const mayLackKeyAndLease = some(
+    ({ fields }) => fields['ignore_value'] === true && Boolean(fields['lease']),
+  );
+  return count(question, 'success', 'failure') > 1 || mayLackKeyAndLease(question);
 }

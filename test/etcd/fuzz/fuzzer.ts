@@ -131,8 +131,8 @@ export class Fuzzer {
 
   #question(rpc: Rpc, isWanted: (request: Fields) => boolean): Question {
     let request = this.#requests.of(rpc.request);
-    while (!isWanted(request) || isLeftOut(rpc, request, this.#requests.revision))
-      request = this.#requests.of(rpc.request);
+    const store = { revision: this.#requests.revision, compacted: this.#compacted };
+    while (!isWanted(request) || isLeftOut(rpc, request, store)) request = this.#requests.of(rpc.request);
     const via = rpc.gateway === '' || this.#random.below(3) > 0 ? 'gRPC' : 'JSON';
     // A request to cancel a watch may get no response, so another request follows.
     if (rpc === rpcs.WATCH)
