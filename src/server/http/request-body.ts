@@ -17,7 +17,7 @@ export async function readBody(
 ): Promise<Buffer> {
   const { memory } = bodies;
   const held = memory.opened(caller, () => request.destroy(), 'requests');
-  // Copy into one growing buffer instead of keeping a list of chunks: a client may send millions of one-byte chunks.
+  // Copy into one growing buffer instead of keeping a list of chunks: a client may send its body in tiny chunks.
   let body: Buffer = Buffer.allocUnsafe(FIRST_BYTES);
   let bytes = 0;
   try {

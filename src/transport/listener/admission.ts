@@ -55,6 +55,12 @@ export function refuseTwoHosts(rawHeaders: readonly string[]): HttpRefusal | nul
   return { status: 400, code: 'INVALID_ARGUMENT', message: 'the request has more than one Host header' };
 }
 
+/** Refuses an HTTP/1.1 request without a `Host` header (RFC 9112, section 3.2). */
+export function refuseNoHost(httpVersion: string, { host }: IncomingHttpHeaders): HttpRefusal | null {
+  if (httpVersion !== '1.1' || host !== undefined) return null;
+  return { status: 400, code: 'INVALID_ARGUMENT', message: 'the request has no Host header' };
+}
+
 function refuseHost(header: string | undefined, rules: AdmissionRules): HttpRefusal | null {
   // Accept a request without `Host`, which HTTP/1.0 allows. Load balancers' health checks omit it; browsers never do.
   if (header === undefined) return null;

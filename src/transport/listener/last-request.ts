@@ -14,8 +14,8 @@ const STOP = 2;
  * Call it after the HTTP server has taken the connection.
  */
 export function stopAtLastRequest(socket: Duplex, isLast: () => boolean): void {
-  const parser = 'parser' in socket ? socket.parser : null;
-  if (!(parser instanceof Object) || !('onIncoming' in parser)) return;
+  const parser = parserOf(socket);
+  if (parser === null || !('onIncoming' in parser)) return;
   const { onIncoming } = parser;
   if (typeof onIncoming !== 'function') return;
   parser.onIncoming = (request: IncomingMessage, keepAlive: boolean): unknown => {
@@ -23,6 +23,11 @@ export function stopAtLastRequest(socket: Duplex, isLast: () => boolean): void {
     const result: unknown = Reflect.apply(onIncoming, parser, [request, keepAlive]);
     return isLast() && isChunked(request) ? STOP : result;
   };
+}
+
+/** Returns the HTTP/1.1 parser that Node.js has given to the connection, if any. */
+export function parserOf(socket: Duplex): object | null {
+  return 'parser' in socket && socket.parser instanceof Object ? socket.parser : null;
 }
 
 export function isChunked({ headers }: IncomingMessage): boolean {

@@ -9,7 +9,7 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { refuseRequest, refuseTwoHosts, refuseUpgrade } from './admission.ts';
+import { refuseNoHost, refuseRequest, refuseTwoHosts, refuseUpgrade } from './admission.ts';
 import type { HttpRefusal } from './admission.ts';
 import { systemClock } from '../sockets/clock.ts';
 import type { Clock } from '../sockets/clock.ts';
@@ -26,6 +26,7 @@ import { OpenSockets } from './open-sockets.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { rawRefusal, sendRefusal } from './refusals.ts';
 import { createSecureServer } from './secure-server.ts';
+import { SmallPieces } from './small-pieces.ts';
 import { socketLimits } from '../sockets/socket-options.ts';
 import { tellUnfinished } from './partial-messages.ts';
 
@@ -35,6 +36,7 @@ const CLOSE_BOUND_MS = 1_000;
  * long enough for a TLS handshake while about a hundred other handshakes are in progress.
  */
 const SURE_MS = 1_000;
+
 /** Opens a port. Rejects with ADDRESS_IN_USE, RESOURCE_UNAVAILABLE or CONFIG_INVALID (bind-error.ts). */
 export async function listen(options: ListenerOptions): Promise<Listener> {
   const listener = new Listener(options);
@@ -59,6 +61,7 @@ export class Listener {
   readonly #awaited = new WeakSet<ServerResponse>();
   /** The connections that serve no further request, because one was refused or had no credentials. */
   readonly #ending = new WeakSet<Duplex>();
+  readonly #pieces: SmallPieces;
   readonly #calls: OpenCalls;
   #address: Endpoint | null = null;
   /** The file descriptors for connections that have sent something. WebSockets and HTTP connections share them. */
@@ -79,6 +82,15 @@ export class Listener {
     this.#http = new ConnectionLimit(options.connectionsMax, this.#clock, 0);
     this.#webSocketsMax = options.connectionsMax;
     this.#calls = new OpenCalls(this.#clock, (request) => options.refuse?.(request, 'answer') ?? null);
+    this.#pieces = new SmallPieces({
+      clock: this.#clock,
+      isForNodes: options.onRequest === undefined,
+      httpConnections: () => [...this.#http.all(), ...this.#silent.all()],
+      isUnanswered: (socket) => this.#answering.get(socket)?.headersSent === false,
+      closing: () => {
+        this.#invalidRequests += 1;
+      },
+    });
     this.#upgrader = new WebSocketServer({
       ...socketLimits(options.frameBytesMax),
       noServer: true,
@@ -100,6 +112,8 @@ export class Listener {
       // How often Node.js looks for requests that are too slow. The default is 30 s.
       connectionsCheckingInterval: Math.ceil(headersTimeoutMs / 5),
       noDelay: true,
+      // Node.js would refuse such a request itself, and go on parsing the connection.
+      requireHostHeader: false,
       // Emit `upgrade` only for WebSocket. Older Node.js versions ignore this option and emit the event for every
       // protocol; other-upgrade.ts handles those requests.
       shouldUpgradeCallback: isForWebSocket,
@@ -117,6 +131,7 @@ export class Listener {
             {
               secured: (socket, before) => {
                 if (this.#silent.free(before)) this.#arrived(socket);
+                this.#pieces.countStreamed(socket);
               },
               http2: (socket) => this.#serveHttp2(socket),
               failed: () => {
@@ -130,8 +145,12 @@ export class Listener {
       // WebSocket, other-upgrade.ts emits `connection` again for the same socket.
       if (socket.bytesRead === 0) this.#arrived(socket);
     });
-    server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) =>
-      stopAtLastRequest(socket, () => this.#ending.has(socket)),
+    server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
+      stopAtLastRequest(socket, () => this.#ending.has(socket) || socket.destroyed);
+      this.#pieces.countParsed(socket);
+    });
+    server.on('checkExpectation', (request, response) =>
+      this.#refuse(request, response, UNKNOWN_EXPECTATION),
     );
     server.on('request', (request, response) => this.#request(request, response));
     server.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
@@ -269,15 +288,17 @@ export class Listener {
     }
     const refusal =
       refuseTwoHosts(request.rawHeaders) ??
+      refuseNoHost(request.httpVersion, request.headers) ??
       refuseRequest(request.headers, this.#options, request.method) ??
       this.#notHere() ??
       this.#options.refuse?.(request, 'answer') ??
       this.#pipelined(request) ??
       this.#unmeasured(request);
-    if (refusal === null) {
-      this.#answer(request, response);
-      return;
-    }
+    if (refusal === null) this.#answer(request, response);
+    else this.#refuse(request, response, refusal);
+  }
+
+  #refuse(request: IncomingMessage, response: ServerResponse, refusal: HttpRefusal): void {
     this.#refused += 1;
     this.#ending.add(request.socket);
     sendRefusal(response, refusal);
@@ -293,6 +314,7 @@ export class Listener {
       const cancel = this.#clock.schedule(this.#limits.anonymousTimeoutMs, () => socket.destroy());
       socket.once('close', cancel);
     } else {
+      this.#pieces.identified.add(socket);
       this.#silent.free(socket);
       this.#http.free(socket);
       this.#place(socket, this.#http);
@@ -385,6 +407,7 @@ export class Listener {
 
   #opened(webSocket: WebSocket, request: IncomingMessage): void {
     const { socket } = request;
+    this.#pieces.identified.add(socket);
     if (this.#http.free(socket)) this.#place(socket, this.#silent);
     this.#webSockets.add(webSocket, request, () => this.#silent.free(socket));
     tellUnfinished(webSocket, socket);
@@ -397,6 +420,8 @@ export class Listener {
       this.#options.refuse?.(request, 'answer') ??
       null;
     if (refusal !== null) this.#refused += 1;
+    else if (!this.#pieces.identified.has(request.socket) && this.#options.isAnonymous?.(request) !== true)
+      this.#pieces.identified.add(request.socket);
     return refusal;
   }
 
@@ -433,6 +458,12 @@ export class Listener {
 function hasBody(request: IncomingMessage): boolean {
   return isChunked(request) || Number(request.headers['content-length'] ?? 0) > 0;
 }
+
+const UNKNOWN_EXPECTATION: HttpRefusal = {
+  status: 417,
+  code: 'INVALID_ARGUMENT',
+  message: 'the only known value of the Expect header is 100-continue',
+};
 
 const PARSER_STATUS: Readonly<Record<string, number>> = {
   HPE_HEADER_OVERFLOW: 431,

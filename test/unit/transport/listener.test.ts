@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
@@ -16,6 +16,7 @@ import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
 import type { AnyRequest, ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
 import { rawRefusal } from '../../../src/transport/listener/refusals.ts';
+import { PIECES_MAX } from '../../../src/transport/listener/small-pieces.ts';
 import { CLIENT_SUBPROTOCOL, PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { ManualClock } from './manual-clock.ts';
 import { quiet, until } from './test-node.ts';
@@ -231,11 +232,103 @@ test('a chunked body without credentials is refused with 411, and its chunks are
   expect(requests).toMatchObject([{ rawTrailers: [] }]);
 });
 
-test('an idle HTTP connection is kept longer than a load balancer keeps it', async () => {
+test.each([
+  ['an unknown Expect header', 'POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nExpect: x\r\n', 417],
+  ['no Host header', 'POST / HTTP/1.1\r\n', 400],
+])('a request with %s is the last one that is parsed', async (_fault, head, status) => {
+  await using port = await open({ onRequest: () => {} });
+  const socket = await raw(port, `${head}\r\n`.repeat(1_000));
+  await until('the answer', () => socket.said !== '');
+  expect(port.listener.stats().refused).toBe(1);
+  await until('the end', () => socket.closed);
+  expect(socket.said.match(/HTTP\/1.1 \d+/gu)).toEqual([`HTTP/1.1 ${status}`]);
+});
+
+const CHUNKED = 'POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n';
+
+test('a body of one-byte chunks is refused, and the rest of its chunks is not parsed', async () => {
+  const requests: IncomingMessage[] = [];
+  await using port = await open({ onRequest: (sent) => void requests.push(sent.on('error', () => {})) });
+  const socket = await raw(port, `${CHUNKED}${'1\r\nx\r\n'.repeat(5_000)}0\r\n\r\n`);
+  await until('the request', () => requests.length > 0);
+  expect(requests[0]?.readableLength).toBeLessThanOrEqual(PIECES_MAX.chunks + 1);
+  await expect(textOf(requests[0] ?? expect.unreachable())).rejects.toThrow(/Premature close/u);
+  await until('the end', () => socket.closed);
+  expect(socket.said).toMatch(/^HTTP\/1.1 400 the body has too many small chunks/u);
+  // The next connection gets the same parser.
+  await raw(port, `${CHUNKED}2\r\nok\r\n0\r\n\r\n`);
+  await until('the next request', () => requests.length > 1);
+  expect(await textOf(requests[1] ?? expect.unreachable())).toBe('ok');
+});
+
+test('one-byte chunks end a connection also if their request is answered already', async () => {
   await using port = await open({ onRequest: (_, response) => void response.end() });
+  const socket = await raw(port, CHUNKED);
+  await until('the answer', () => socket.said !== '');
+  socket.write('1\r\nx\r\n'.repeat(5_000));
+  await until('the end', () => socket.closed);
+});
+
+test('connections with one-byte chunks are closed one in each turn, and other connections are served', async () => {
+  const clock = new ManualClock();
+  let requests = 0;
+  const onRequest = (sent: IncomingMessage, response: ServerResponse): void => {
+    requests += 1;
+    sent.on('error', () => {}).on('end', () => response.end());
+    sent.resume();
+  };
+  await using port = await open({ clock, onRequest });
+  const sockets = await Promise.all([1, 2, 3, 4].map(() => raw(port, CHUNKED)));
+  await until('the requests', () => requests === 4);
+  for (const socket of sockets.slice(1)) socket.write('1\r\nx\r\n'.repeat(5_000));
+  for (let turn = 1; turn <= 3; turn += 1) {
+    await until('a connection is closed', () => port.listener.stats().invalidRequests >= turn);
+    await quiet();
+    expect(port.listener.stats().invalidRequests).toBe(turn);
+    clock.advance(1);
+  }
+  sockets[0]?.write('0\r\n\r\n');
+  await until('the answer', () => sockets[0]?.said.startsWith('HTTP/1.1 200') === true);
+});
+
+test('small chunks are accepted in any number if they arrive in different turns', async () => {
+  const clock = new ManualClock();
+  let bytes = 0;
+  const onRequest = (sent: IncomingMessage): void =>
+    void sent.on('error', () => {}).on('data', ({ length }: Buffer) => (bytes += length));
+  await using port = await open({ clock, onRequest });
+  const socket = await raw(port, CHUNKED);
+  for (let turn = 1; turn <= 3; turn += 1) {
+    socket.write('1\r\nx\r\n'.repeat(PIECES_MAX.chunks));
+    await until('the chunks', () => bytes === turn * PIECES_MAX.chunks);
+    clock.advance(1);
+  }
+  expect(port.listener.stats().invalidRequests).toBe(0);
+  socket.destroy();
+});
+
+test('an idle HTTP connection still serves after six seconds', { tags: ['long'] }, async () => {
+  await using port = await open({ onRequest: (_, response) => void response.end() });
+  const ask = 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n';
+  const socket = await raw(port, ask);
+  await until('the answer', () => socket.said !== '');
+  // Node.js has real timers for this. By default it closes an idle connection after 6 s.
+  await pause(7_000);
+  expect(socket.closed).toBe(false);
+  socket.said = '';
+  socket.write(ask);
+  await until('the second answer', () => socket.said.startsWith('HTTP/1.1 200'));
+});
+
+test('an idle HTTP connection is kept longer than a load balancer keeps it', async () => {
+  const accepted: Socket[] = [];
+  await using port = await open({
+    onRequest: (sent, response) => void (accepted.push(sent.socket), response.end()),
+  });
   const socket = await raw(port, 'GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
   await until('the answer', () => socket.said.includes('\r\n\r\n'));
   expect(socket.said).toContain('Keep-Alive: timeout=130\r\n');
+  expect(accepted[0]?.timeout).toBeGreaterThanOrEqual(130_000);
 });
 
 test('requests without credentials displace no other connection, and end at their deadline', async () => {

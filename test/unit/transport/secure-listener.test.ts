@@ -11,6 +11,7 @@ import { certificateOf, type Keys } from '../../../src/transport/sockets/keys.ts
 import { listen } from '../../../src/transport/listener/listener.ts';
 import type { Listener } from '../../../src/transport/listener/listener.ts';
 import type { ListenerOptions } from '../../../src/transport/listener/listener-options.ts';
+import { PIECES_MAX } from '../../../src/transport/listener/small-pieces.ts';
 import { PEER_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { TestAuthority } from '../../support/test-authority.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -28,6 +29,7 @@ async function open(
   clock: ManualClock,
   silentMax = 4,
   refuse: NonNullable<ListenerOptions['refuse']> = () => null,
+  more: Partial<ListenerOptions> = {},
 ): Promise<Port> {
   const opened: FrameSocket[] = [];
   const listener = await listen({
@@ -43,6 +45,7 @@ async function open(
     refuse,
     clock,
     tls: { keys: authority.keys('n1'), minVersion: 'TLSv1.3' },
+    ...more,
   });
   return { listener, opened, [Symbol.asyncDispose]: () => listener.close(0) };
 }
@@ -110,6 +113,47 @@ test('a client that disconnects while a certificate is renewed causes no error',
   port.listener.renew(authority.keys('n1'));
   expect(shown).toEqual(['valid', 'none']);
   await once(socket, 'close');
+});
+
+/** Sends each byte in a TLS record of its own. */
+async function sendByteByByte(socket: TLSSocket, count: number): Promise<void> {
+  for (let sent = 0; sent < count && !socket.destroyed; sent += 1) {
+    await new Promise((resolve) => {
+      socket.write('\n', resolve);
+    });
+  }
+}
+
+// The clock of these tests stands still, so all records count as one turn.
+test.each(['http/1.1', 'h2'])(
+  'small TLS records end a connection without credentials: %s',
+  async (protocol) => {
+    await using port = await open(new ManualClock(), 4, () => null, {
+      onHttp2: (socket) => void socket.resume(),
+    });
+    const socket = connect({
+      ...port.listener.address,
+      rejectUnauthorized: false,
+      ALPNProtocols: [protocol],
+    });
+    await once(socket.on('error', () => {}).resume(), 'secureConnect');
+    await sendByteByByte(socket, PIECES_MAX.anonymousRecords + 1);
+    await until('the end', () => socket.closed);
+    expect(port.listener.stats().invalidRequests).toBe(1);
+  },
+);
+
+test('a client with credentials may send more small TLS records', async () => {
+  await using port = await open(new ManualClock(), 4, () => null, {
+    onRequest: (_, answer) => void answer.end(),
+  });
+  const socket = (await greeted(port, authority.keys('n2'))).on('error', () => {});
+  for (let round = 0; round < 2; round += 1) {
+    socket.write('GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n');
+    await once(socket, 'data');
+    await sendByteByByte(socket, PIECES_MAX.identifiedRecords / 2);
+  }
+  await until('the end', () => socket.closed);
 });
 
 test('TLS sessions are not resumed, so a client must show its certificate each time', async () => {
