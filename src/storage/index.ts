@@ -34,6 +34,7 @@ export {
 } from './snapshots/manifest.ts';
 export { assertLevel } from './contract/refusals.ts';
 export { isLoss } from './directory/replacement.ts';
+export { isOutOfDescriptors } from './disk/free-descriptor.ts';
 export { ScratchFile } from './disk/scratch-file.ts';
 export type { RememberedWrites } from './directory/remembered-writes.ts';
 export type { Schedule } from './log/watermark.ts';

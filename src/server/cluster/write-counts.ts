@@ -16,7 +16,7 @@ import type { MemberId, Millis } from '../../raft/contract/types.ts';
 import type { LogStore, RememberedWrites } from '../../storage/index.ts';
 import type { Cancel } from '../../transport/index.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
-import { isOutOfDescriptors } from '../contract/failures.ts';
+import { isOutOfDescriptors } from '../../storage/index.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 

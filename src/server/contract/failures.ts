@@ -18,11 +18,6 @@ export function brokenInvariant(error: unknown): QuorateError {
   return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });
 }
 
-/** Returns true if a file could not be opened because the process (EMFILE) or the system (ENFILE) has too many open. */
-export function isOutOfDescriptors(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'EMFILE' || error.code === 'ENFILE');
-}
-
 /** Returns a function that logs an exception which has failed a request. It skips repeats, which a client can cause. */
 export function logsBugsTo(logger: Logger): (error: unknown) => void {
   let last = '';

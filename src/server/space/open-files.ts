@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { isOutOfDescriptors } from '../contract/failures.ts';
+import { isOutOfDescriptors } from '../../storage/index.ts';
 
 /**
  * Returns how many files and sockets this process may have open; null if the system does not say. Returns `exhausted`

@@ -1,7 +1,9 @@
 /** Implements `FileEngine` with node:fs, for the files of a data directory that are outside LevelDB. */
 import { closeSync, constants, open, write } from 'node:fs';
-import { mkdir, open as openFile, readFile, rename, rm } from 'node:fs/promises';
+import { type FileHandle, mkdir, open as openHandle, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { callbackify, promisify } from 'node:util';
+import { withFreeDescriptor } from './free-descriptor.ts';
 import { unfinishedName } from '../directory/folder.ts';
 import type { FileEngine } from '../contract/interfaces.ts';
 
@@ -30,7 +32,7 @@ export class NodeFileEngine implements FileEngine {
   }
 
   async read(name: string): Promise<Uint8Array | null> {
-    return unlessAbsent(readFile(this.#at(name)));
+    return unlessAbsent(withFreeDescriptor(() => readFile(this.#at(name))));
   }
 
   async readPart(name: string, offset: number, length: number): Promise<Uint8Array | null> {
@@ -107,7 +109,7 @@ export class NodeFileEngine implements FileEngine {
       done(null, known);
       return;
     }
-    open(this.#at(name), constants.O_WRONLY | constants.O_DSYNC, (error, descriptor) => {
+    openForOverwrite(this.#at(name), (error, descriptor) => {
       if (error !== null) {
         done(error, null);
         return;
@@ -127,6 +129,14 @@ export class NodeFileEngine implements FileEngine {
     closeIfForgotten(file);
   }
 }
+
+async function openFile(file: string, flags: 'r' | 'w', mode?: number): Promise<FileHandle> {
+  return await withFreeDescriptor(() => openHandle(file, flags, mode));
+}
+
+const openForOverwrite = callbackify((file: string) =>
+  withFreeDescriptor(() => promisify(open)(file, constants.O_WRONLY | constants.O_DSYNC)),
+);
 
 /** Writes all of `content`, retrying after partial writes. If the disk is full, the retry reports the error. */
 function writeAll(

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { callbackify } from 'node:util';
 import { Level } from 'level';
 import type { EngineBatch, EngineRecord, KeyValueEngine, OpenEngineOptions } from '../contract/interfaces.ts';
+import { withFreeDescriptor } from './free-descriptor.ts';
 import { corrupt, ioFailed, locked } from '../contract/refusals.ts';
 
 declare module 'level' {
@@ -61,7 +62,9 @@ export class LevelEngine implements KeyValueEngine {
   constructor(database: Database, location: string) {
     this.#database = database;
     this.#location = location;
-    this.#commit = callbackify((batch: EngineBatch) => writeSynced(database, batch));
+    this.#commit = callbackify((batch: EngineBatch) =>
+      withFreeDescriptor(() => writeSynced(database, batch), isLogFileRefused),
+    );
     this.#lockFile = openSync(path.join(location, 'LOCK'), 'r');
   }
 
@@ -75,15 +78,23 @@ export class LevelEngine implements KeyValueEngine {
     limit: number,
     reverse: boolean,
   ): Promise<readonly EngineRecord[]> {
-    const iterator = this.#database.iterator({ gte, lte, limit, reverse, highWaterMarkBytes: SCAN_BYTES });
+    const options = { gte, lte, limit, reverse, highWaterMarkBytes: SCAN_BYTES };
+    return (await this.#read(() => this.#database.iterator(options).all())).map(recordOf);
+  }
+
+  async #read<T>(attempt: () => Promise<T>): Promise<T> {
     try {
-      return (await iterator.all()).map(recordOf);
+      return await withFreeDescriptor(attempt, lacksDescriptor);
     } catch (error) {
       throw readingError(this.#location, error);
     }
   }
 
   async page(gte: Uint8Array, lte: Uint8Array, bytesMax: number): Promise<readonly EngineRecord[]> {
+    return await this.#read(() => this.#page(gte, lte, bytesMax));
+  }
+
+  async #page(gte: Uint8Array, lte: Uint8Array, bytesMax: number): Promise<readonly EngineRecord[]> {
     const iterator = this.#database.iterator({ gte, lte, highWaterMarkBytes: bytesMax });
     try {
       const records = await iterator.nextv(PAGE_RECORDS);
@@ -98,8 +109,6 @@ export class LevelEngine implements KeyValueEngine {
         await iterator.nextv(1).catch(() => []);
       }
       return records.map(recordOf);
-    } catch (error) {
-      throw readingError(this.#location, error);
     } finally {
       await iterator.close();
     }
@@ -107,11 +116,7 @@ export class LevelEngine implements KeyValueEngine {
 
   /** Returns only keys, which is much faster than `range`: 0.7 ms instead of 7 ms for 64 blocks of 30 kB (Node 20). */
   async keys(gte: Uint8Array, lte: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
-    try {
-      return await this.#database.keys({ gte, lte, limit }).all();
-    } catch (error) {
-      throw readingError(this.#location, error);
-    }
+    return await this.#read(() => this.#database.keys({ gte, lte, limit }).all());
   }
 
   /**
@@ -165,6 +170,20 @@ function openingError(location: string, error: unknown): Error {
   if (code === 'LEVEL_LOCKED') return locked(location, error);
   if (code === 'LEVEL_IO_ERROR') return ioFailed(`the database ${location} cannot be opened`, cause);
   return corrupt(`the database ${location} cannot be opened: ${cause.message}`, error);
+}
+
+/** LevelDB reports EMFILE and ENFILE only as text. The second text is that of musl. */
+function lacksDescriptor(error: unknown): boolean {
+  return /: (?:Too many open files|No file descriptors available)/u.test(told(error).cause.message);
+}
+
+/**
+ * Returns true if LevelDB found no descriptor for its next log file. It has then written nothing, and accepts the batch
+ * again. After the same failure in a compaction it refuses all writes until it is reopened, which only a start may do:
+ * LevelDB skips a log file that it cannot open, and only the checks of a start would notice that.
+ */
+function isLogFileRefused(error: unknown): boolean {
+  return lacksDescriptor(error) && /\d\.log: /u.test(told(error).cause.message);
 }
 
 /** Matches LevelDB's error messages for a missing file and for a truncated file (util/env_posix.cc). */

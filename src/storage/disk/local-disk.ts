@@ -4,6 +4,7 @@ import { access, chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promise
 import path from 'node:path';
 import { takeLock } from './lock.ts';
 import { NodeFileEngine, syncFolder } from './file-engine.ts';
+import { withFreeDescriptor } from './free-descriptor.ts';
 import { codeOf, folderError, LOG_FOLDER, LOST_FOLDER } from '../directory/folder.ts';
 import { IDENTITY_FILE } from '../directory/identity.ts';
 import type { Disk, KeyValueEngine, LogFolder, OpenEngineOptions, Place } from '../contract/interfaces.ts';
@@ -185,7 +186,7 @@ export async function listPlace(folder: string): Promise<readonly string[] | nul
 /** Returns null if there is no such folder. */
 export async function listFolder(folder: string): Promise<readonly string[] | null> {
   try {
-    return (await readdir(folder)).filter((name) => !OF_THE_VOLUME.has(name));
+    return (await withFreeDescriptor(() => readdir(folder))).filter((name) => !OF_THE_VOLUME.has(name));
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return null;
     throw folderError(folder, error);

@@ -15,6 +15,7 @@ import { crc32 } from 'node:zlib';
 import type { ColdBlock, ColdBlocks } from '../../kv/rows/cold-blocks.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { codeOf } from '../directory/folder.ts';
+import { isOutOfDescriptors } from './free-descriptor.ts';
 import { ioFailed } from '../contract/refusals.ts';
 
 const SLOT_BYTES = 64 * 1_024;
@@ -52,7 +53,7 @@ export class ScratchFile implements ColdBlocks {
     this.#path = path;
   }
 
-  /** Stores a block and returns its handle; null if the disk is full. Throws IO_FAILED for other errors. */
+  /** Stores a block and returns its handle; null if the disk is full or no descriptor is free. Throws IO_FAILED for other errors. */
   write(content: Uint8Array): ColdBlock | null {
     const slots: number[] = [];
     for (let at = 0; at < content.length; at += SLOT_BYTES) slots.push(this.#takeSlot());
@@ -63,7 +64,7 @@ export class ScratchFile implements ColdBlocks {
     } catch (error) {
       this.#freeSlots.push(...slots);
       const code = codeOf(error);
-      if (code === 'ENOSPC' || code === 'EDQUOT') return null;
+      if (code === 'ENOSPC' || code === 'EDQUOT' || isOutOfDescriptors(error)) return null;
       throw this.#failed(error);
     }
     const block = this.#freeBlocks.pop() ?? this.#blocks.length;
