@@ -1,10 +1,10 @@
 /** Connects to another node over WebSocket. */
-import dns from 'node:dns';
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import { NameLookups } from '../../wire/names/name-lookups.ts';
+import { systemLookup } from './system-lookup.ts';
 import { PEER_SUBPROTOCOL } from '../../wire/versions.ts';
 import { systemClock } from './clock.ts';
 import type { DialledSocket, DialPeer } from './frame-socket.ts';
@@ -12,7 +12,7 @@ import { socketLimits, zeroMask } from './socket-options.ts';
 
 /** One instance for the whole process, because all look-ups share the threads of Node.js. */
 const { lookup } = new NameLookups({
-  lookup: (host, options, answer) => dns.lookup(host, options, answer),
+  lookup: systemLookup,
   now: () => systemClock.now(),
   soon: (task) => queueMicrotask(task),
 });
