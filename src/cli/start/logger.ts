@@ -1,15 +1,19 @@
 /** The log of a node, on standard error. A log that cannot be written never stops the node. */
+import { write } from 'node:fs';
 import { Socket } from 'node:net';
-import type { Writable } from 'node:stream';
-import { destination, pino, stdTimeFunctions } from 'pino';
+import { Writable } from 'node:stream';
+import { WriteStream as Terminal } from 'node:tty';
+import { pino, stdTimeFunctions } from 'pino';
 import type { DestinationStream, Logger } from 'pino';
 import type { NodeSettings } from '../../server/config/settings.ts';
+import type { Io } from '../terminal/io.ts';
 
 /** Most bytes of log lines that are buffered while standard error cannot be written. Further lines are dropped. */
 const UNWRITTEN_BYTES_MAX = 4 * 1024 * 1024;
+const RETRY_MS = 1_000;
 
-/** Creates the logger. It writes each line at once if it can, so that the last line before a crash is not lost. */
-export function loggerFor({ id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>, stderr: Writable): Logger {
+/** Creates the logger. It passes each line to `stream` at once, so that the last line before a crash is not lost. */
+export function loggerFor({ id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>, stream: Writable): Logger {
   const options = {
     level: logLevel,
     base: { node: id },
@@ -18,12 +22,12 @@ export function loggerFor({ id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'
   };
   const report = (dropped: number): void =>
     log.error({ dropped }, `${dropped} lines of this log were dropped, because its reader was too slow`);
-  const log: Logger = pino(options, stderr instanceof Socket ? toReader(stderr, report) : toFile());
+  const log: Logger = pino(options, toReader(stream, report));
   return log;
 }
 
 /**
- * Writes to a pipe, socket or terminal. The destination of pino would block the event loop while a pipe is full, as
+ * Limits the lines that wait in `stream`. The destination of pino would block the event loop while a pipe is full, as
  * when journald hangs. `report` is called with the number of dropped lines when the reader has caught up.
  */
 function toReader(stream: Writable, report: (dropped: number) => void): DestinationStream {
@@ -41,7 +45,28 @@ function toReader(stream: Writable, report: (dropped: number) => void): Destinat
   };
 }
 
-/** Writes to a file. Lines that cannot be written, for example on a full disk, are retried with the next line. */
-function toFile(): DestinationStream {
-  return destination({ fd: 2, sync: true, maxLength: UNWRITTEN_BYTES_MAX }).on('error', () => {});
+/**
+ * Returns the stream for the log, which never blocks the event loop. Node.js itself writes synchronously to terminals
+ * and files, so a halted terminal (Ctrl-S) or a hanging disk would stop the node.
+ */
+export function logStreamOf({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'>): Writable {
+  for (const stream of [stdout, stderr]) {
+    // Node.js has no public way to make a terminal asynchronous.
+    if (stream instanceof Terminal) Object(Reflect.get(stream, '_handle')).setBlocking?.(false);
+  }
+  return stderr instanceof Socket ? stderr : toFile();
+}
+
+/** Writes to standard error in the thread pool. A write that fails, for example on a full disk, is repeated. */
+function toFile(): Writable {
+  const writeAll = (bytes: Buffer, done: () => void): void => {
+    write(2, bytes, (error, written) => {
+      if (error !== null) setTimeout(() => writeAll(bytes, done), RETRY_MS).unref();
+      else if (written < bytes.length) writeAll(bytes.subarray(written), done);
+      else done();
+    });
+  };
+  return new Writable({
+    writev: (lines, done) => writeAll(Buffer.concat(lines.map(({ chunk }) => chunk)), done),
+  });
 }

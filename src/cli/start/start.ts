@@ -11,8 +11,8 @@ import type { SettingsInput } from '../../server/config/sources.ts';
 import { QuorateError, formatEndpoint } from '../../server/cli-exports.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { ExitCode } from '../terminal/exit-codes.ts';
-import type { Io } from '../terminal/io.ts';
-import { loggerFor } from './logger.ts';
+import { delivered, type Io } from '../terminal/io.ts';
+import { loggerFor, logStreamOf } from './logger.ts';
 import { machineMemoryBytes } from './machine-memory.ts';
 import { Stopping } from '../terminal/stopping.ts';
 import { tuneV8 } from './v8-tuning.ts';
@@ -23,6 +23,8 @@ const MIB = 1_024 * 1_024;
 /** How long a start is repeated while something that it needs is missing. Then the supervisor takes over. */
 const RETRY_FOR_MS = 60_000;
 const RETRY_EVERY_MS = 1_000;
+/** How long a node that has ended waits for its log to be written. */
+const LAST_LINES_MS = 1_000;
 
 export interface StartOptions {
   /** If true, the node exits when its parent process does. File descriptor 3 must be a pipe from the parent. */
@@ -34,10 +36,14 @@ export interface StartOptions {
 export async function start(input: SettingsInput, io: Io, options: StartOptions): Promise<ExitCode> {
   const { settings } = resolveSettings({ ...input, memoryBytes: machineMemoryBytes() });
   refuseLittleMemory(settings);
+  const logStream = logStreamOf(io);
   try {
-    return await run(settings, io, options);
+    return await run(settings, io, loggerFor(settings, logStream), options);
   } catch (error) {
     throw QuorateError.is(error) ? withWayBack(error, settings, options.line) : error;
+  } finally {
+    // The error message must follow the lines of a log file. For other streams, main.ts waits.
+    if (logStream !== io.stderr) await delivered(logStream, LAST_LINES_MS);
   }
 }
 
@@ -52,10 +58,9 @@ function refuseLittleMemory({ memoryBytes, limits: { valueBytesMax } }: NodeSett
   throw new QuorateError('CONFIG_INVALID', message, { details: { hint } });
 }
 
-async function run(settings: NodeSettings, io: Io, options: StartOptions): Promise<ExitCode> {
+async function run(settings: NodeSettings, io: Io, log: Logger, options: StartOptions): Promise<ExitCode> {
   if (options.dieWithParent) dieWithParent();
   tuneV8(sharesOf(settings.memoryBytes).garbage);
-  const log = loggerFor(settings, io.stderr);
   warn(settings, log);
   outliveReaders(io, log);
   ignoreUserSignals(log);
