@@ -33,6 +33,17 @@ const MINUTE_MS = 60_000;
 /** The limit of row 31 in docs/fault-matrix.md. */
 const BACK_MS = 10_000;
 
+test('on small disks, the history of a large value is compacted before a write is refused', async () => {
+  await using disks = await ClusterOnDisks.start('--disk-reserve-bytes', String(RESERVE));
+  const { cluster } = disks;
+  for (const node of cluster.nodes) await disks.diskOf(node).leave(RESERVE + 128 * MIB);
+  const db = await cluster.connect();
+  const { revision } = await db.put('large', 'first');
+  // That is three times an eighth of the room, and far below `historyKeptBytes`.
+  for (let rewrite = 0; rewrite < 96; rewrite += 1) await db.put('large', Buffer.alloc(MIB / 2, rewrite));
+  await expect(db.get('large', { atRevision: revision })).rejects.toMatchObject({ code: 'COMPACTED' });
+});
+
 testOverTrials(
   'one, two and then three disks fill up: no acknowledged write is lost, deletes work, and puts resume by themselves',
   {},

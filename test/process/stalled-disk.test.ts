@@ -12,7 +12,7 @@ import { withFaults } from '../support/faults/with-faults.ts';
 
 const LONGER_THAN_THE_TEST_MS = 600_000;
 
-test('a follower whose syncs do not return is unhealthy, its watches move, and it serves again when they return', async () => {
+test('a follower whose syncs do not return is unhealthy, closes its clients, and serves again when they return', async () => {
   await using cluster = await startCluster(withFaults());
   const [leader, [stalled]] = [await cluster.leader(), await cluster.followers()];
   if (stalled === undefined) expect.unreachable('there are followers');
@@ -46,6 +46,28 @@ test('a follower whose syncs do not return is unhealthy, its watches move, and i
   ]);
   await watch.return?.();
   expect(new Set((await caughtUp(cluster)).map(stateOf)).size).toBe(1);
+});
+
+test('a watch on a follower whose syncs do not return continues at another node', async () => {
+  await using cluster = await startCluster(withFaults());
+  const [leader, [stalled, other]] = [await cluster.leader(), await cluster.followers()];
+  if (stalled === undefined || other === undefined) expect.unreachable('there are two followers');
+  const writer = await cluster.connect({ only: [leader] });
+  // The other follower is paused while the watch begins, so the watch is on the first one.
+  await cluster.pause(other);
+  const reader = await cluster.connect({ only: [stalled, other], discover: false });
+  const { revision } = await writer.put('key', '0');
+  const watch = reader.watch('key', { from: revision })[Symbol.asyncIterator]();
+  await watch.next();
+  await cluster.resume(other);
+
+  await cluster.stallSync(stalled, LONGER_THAN_THE_TEST_MS);
+  for (const step of [1, 2, 3]) {
+    await writer.put('key', String(step));
+    expect((await watch.next()).value).toMatchObject({ revision: revision + step });
+  }
+  expect((await stalled.status()).phase).toBe('stalled');
+  await watch.return?.();
 });
 
 async function get({ client }: LocalNode, path: string): Promise<string> {

@@ -1,10 +1,25 @@
 /** Tests nodes whose surroundings are slow, absent or unusual. docs/node-behaviour.md has the table. */
 import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { chmod, chown, cp, mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import {
+  chmod,
+  chown,
+  cp,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
+import { Agent, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 
@@ -20,6 +35,7 @@ import { greetedSocket } from '../support/wire-client.ts';
 
 const ROOT = path.resolve(MAIN, '../../..');
 const READY = /"event":"ready"/u;
+const [CTRL_S, CTRL_Q] = [Buffer.of(0x13), Buffer.of(0x11)];
 const run = promisify(execFile);
 
 interface Place {
@@ -114,22 +130,58 @@ test('a node follows a limit of open files that is lowered below its connections
   await node.logs(/the limit of 1000 open files allows only 558 connections/u);
 });
 
-/** Returns the variables that give a process the name service of name-service.c. All names lead to the host of `client`. */
-async function nameService({
-  folder,
-  client,
-}: Pick<Place, 'folder' | 'client'>): Promise<Record<string, string>> {
-  const library = path.join(folder, 'name-service.so');
+test.for([
+  ['the log', []],
+  ['a snapshot', ['--snapshot-log-bytes', '1048576']],
+  ['values beyond the memory budget', ['--memory-budget-bytes', '1048576']],
+] as const)(
+  'a node outlives a moment without any free file descriptor, in which it needs a file for %s',
+  { tags: ['linux', 'long'] },
+  async ([, flags]) => {
+    const there = await place();
+    await using node = new Running([...there.args, ...flags], {}, MAIN, ['prlimit', '--nofile=1024']);
+    await initWhile(there, node.prints(READY));
+    // All requests use one connection, because the node cannot accept another.
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    onTestFinished(() => agent.destroy());
+    const putLarge = async (key: number): Promise<unknown> => {
+      const sent = request(`http://${there.client}/v1/kv/${key}`, { method: 'PUT', agent });
+      const [response] = await once(sent.end(randomBytes(500_000)), 'response');
+      return response.resume().statusCode;
+    };
+    expect(await putLarge(0)).toBe(200);
+    await run('prlimit', ['--pid', String(node.pid), '--nofile=3:1024']);
+    // The length of the fault.
+    const healed = pause(2_000).then(() => run('prlimit', ['--pid', String(node.pid), '--nofile=1024:1024']));
+    // LevelDB begins a new file after 4 MiB.
+    for (let key = 1; key < 12; key += 1) expect(await putLarge(key)).toBe(200);
+    await healed;
+    node.signal('SIGTERM');
+    expect(await node.ended).toMatchObject({ code: 0 });
+  },
+);
+
+/** Compiles a C file of test/support/faults, and returns the path of the library. */
+async function compiled(name: string, folder: string): Promise<string> {
+  const library = path.join(folder, `${name}.so`);
   await run('cc', [
     '-shared',
     '-fPIC',
     '-o',
     library,
-    path.join(ROOT, 'test/support/faults/name-service.c'),
+    path.join(ROOT, `test/support/faults/${name}.c`),
     '-ldl',
   ]);
+  return library;
+}
+
+/** Returns the variables that give a process the name service of name-service.c. All names lead to the host of `client`. */
+async function nameService({
+  folder,
+  client,
+}: Pick<Place, 'folder' | 'client'>): Promise<Record<string, string>> {
   return {
-    LD_PRELOAD: library,
+    LD_PRELOAD: await compiled('name-service', folder),
     QUORATE_TEST_NAMES: folder,
     QUORATE_TEST_ADDRESS: client.split(':')[0] ?? '',
   };
@@ -174,6 +226,36 @@ test.for([
     }
   },
 );
+
+test('a node that starts while the names of two members get no answer reaches the other members', {
+  tags: ['cc', 'long'],
+}, async () => {
+  const { folder } = await place();
+  const addresses = await freeAddresses(10);
+  const [client = ''] = addresses;
+  const env = await nameService({ folder, client });
+  const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
+  const peers = ids.map((id, at) => `${id}=${id}.quorate.test:${addresses[at + 5]?.split(':')[1]}`).join();
+  const start = (id: string, at: number): Running => {
+    const own = {
+      id,
+      client: addresses[at] ?? '',
+      peer: addresses[at + 5] ?? '',
+      data: path.join(folder, id),
+    };
+    const flags = Object.entries({ ...own, cluster: 'names', peers });
+    const node = new Running(['start', ...flags.flatMap(([flag, value]) => [`--${flag}`, value])], env);
+    onTestFinished(async () => await node[Symbol.asyncDispose]());
+    return node;
+  };
+  const nodes = ids.map(start);
+  await initWhile({ client }, Promise.all(nodes.map((node) => node.prints(READY))));
+  for (const id of ['n2', 'n3']) await writeFile(path.join(folder, `${id}.quorate.test.silent`), '');
+  for (const node of nodes.slice(0, 3)) await node[Symbol.asyncDispose]();
+  // n1 dials all others, in the order of their ids.
+  start('n1', 0);
+  await takesWrite(client);
+});
 
 test('in a program that uses the SDK, a name without an answer delays no other look-up', {
   tags: ['cc'],
@@ -310,6 +392,33 @@ test('a node whose output is not read serves, and exits when it is stopped', {
   await initWhile(there, takesWrite(there.client));
   node.signal('SIGTERM');
   expect(await node.ended).toMatchObject({ code: 0 });
+});
+
+test('a node whose terminal is halted serves, and prints its lines when the terminal continues', {
+  tags: ['linux', 'long'],
+}, async () => {
+  const there = await place();
+  await using node = new Running(there.args, {}, MAIN, shell('exec script -qec "exec $*" /dev/null'));
+  await node.prints(/"msg":"listening"/u);
+  await node.feed(CTRL_S);
+  await initWhile(there, takesWrite(there.client));
+  expect(node.out).not.toMatch(READY);
+  await node.feed(CTRL_Q);
+  await node.prints(READY);
+});
+
+test('a node whose log file hangs serves, and writes its lines later', { tags: ['cc', 'long'] }, async () => {
+  const there = await place();
+  const log = path.join(there.folder, 'log');
+  await writeFile(`${log}.hangs`, '');
+  const env = { LD_PRELOAD: await compiled('hanging-log', there.folder), QUORATE_TEST_HANGS: `${log}.hangs` };
+  await using node = new Running(there.args, env, MAIN, shell(`exec "$@" 2>${log}`));
+  await initWhile(there, takesWrite(there.client));
+  expect(await readFile(log, 'utf8')).toBe('');
+  await rm(`${log}.hangs`);
+  node.signal('SIGTERM');
+  expect(await node.ended).toMatchObject({ code: 0 });
+  expect(await readFile(log, 'utf8')).toMatch(/"msg":"listening".*"msg":"stopped"\}\n$/su);
 });
 
 test('a node whose standard streams are closed serves', { tags: ['long'] }, async () => {
