@@ -165,7 +165,9 @@ describe('on a node with 8 MiB for requests', { tags: ['linux'] }, () => {
     await new Promise((resolve) => {
       upload.write(Buffer.alloc(MIB / 4), resolve);
     });
-    await attack();
+    // On a busy machine an attack can outlast the 5 s for which a body may be silent.
+    const progress = setInterval(() => upload.write('x'), 1_000);
+    await attack().finally(() => clearInterval(progress));
     upload.end();
     expect(await status).toBe(200);
   });
