@@ -584,6 +584,8 @@ test('an oversized frame closes its connection, is counted, and is never deliver
   expect((await closed)[0]).toBe(1009);
   await until('the small one', () => frames.length > 0);
   expect(frames).toEqual([64 * 1024]);
+  // The client can see the close before the listener does.
+  await until('the listener has let the large one go', () => port.listener.stats().webSockets < 2);
   expect(port.listener.stats()).toMatchObject({ invalidFrames: 1, webSockets: 1 });
   small.terminate();
 });
