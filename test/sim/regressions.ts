@@ -232,11 +232,24 @@ export const REGRESSIONS: readonly Regression[] = [
       load: 'light',
       watches: 'never',
       locks: 'often',
-      kinds:
-        'growth second-init older-copies emptied-directories rolling-replacement restored-backup crash partition stop damage'.split(
-          ' ',
-        ),
+      kinds: [
+        'growth',
+        'second-init',
+        'older-copies',
+        'emptied-directories',
+        'rolling-replacement',
+        'restored-backup',
+        'crash',
+        'partition',
+        'stop',
+        'damage',
+      ],
       found: 'the simulator damaged the slot of the watermark file that was the only trace of a lost batch',
     }),
   ),
+  {
+    seed: 2,
+    minutes: 0.5,
+    found: 'a lying disk lost writes of a directory that was already replaced, and brought its snapshot back',
+  },
 ];

@@ -107,15 +107,21 @@ function loseRecord({ image, dice }: Device): boolean {
   return record !== undefined;
 }
 
+/** Returns the recent write batches of the present log, without those of a log that the node has replaced. */
+function batchesIn({ entries }: Device['journal']): Device['journal']['entries'] {
+  const replacedAt = entries.findLastIndex(({ change }) => change.kind === 'log');
+  return entries.slice(replacedAt + 1).filter(({ change }) => change.kind === 'batch');
+}
+
 function loseBatch({ journal, dice }: Device): boolean {
-  const batches = journal.entries.filter((entry) => entry.change.kind === 'batch').slice(0, -1);
+  const batches = batchesIn(journal).slice(0, -1);
   if (batches.length === 0) return false;
   const lost = dice.damage.pick(batches);
   return journal.keep((entry) => entry !== lost) > 0;
 }
 
 function loseTail({ journal }: Device, count: number): boolean {
-  const batches = journal.entries.filter((entry) => entry.change.kind === 'batch');
+  const batches = batchesIn(journal);
   const lost = new Set(batches.slice(-count));
   return journal.keep((entry) => !lost.has(entry)) > 0;
 }
@@ -127,12 +133,12 @@ function loseTail({ journal }: Device, count: number): boolean {
  */
 function loseBatches(device: Device, behind: number): boolean {
   const count = unrecorded(device) + behind;
-  const batches = device.journal.entries.filter((entry) => entry.change.kind === 'batch');
+  const batches = batchesIn(device.journal);
   return batches.length >= count && loseTail(device, count);
 }
 
 function loseEnd({ journal }: Device, beyond: number): boolean {
-  const batches = journal.entries.filter(({ change }) => change.kind === 'batch');
+  const batches = batchesIn(journal);
   const count = unvouched(batches.map(({ change }) => change)) + beyond;
   const first = batches.at(-count);
   if (batches.length <= count || first === undefined) return false;
@@ -178,7 +184,7 @@ function writesInWatermark({ files }: Device['image']): number {
  * file (the node's count of durable batches).
  */
 export function endsInPromise(device: Device): boolean {
-  const last = device.journal.entries.findLast(({ change }) => change.kind === 'batch')?.change;
+  const last = batchesIn(device.journal).at(-1)?.change;
   return last?.kind === 'batch' && last.puts.length === 1 && unrecorded(device) === 0;
 }
 
@@ -187,7 +193,7 @@ export function endsInPromise(device: Device): boolean {
  * durable batches).
  */
 export function endsInUnrecordedEntries(device: Device): boolean {
-  const last = device.journal.entries.findLast(({ change }) => change.kind === 'batch')?.change;
+  const last = batchesIn(device.journal).at(-1)?.change;
   return last?.kind === 'batch' && last.puts.length > 1 && unrecorded(device) > 0;
 }
 
