@@ -23,6 +23,7 @@ interface Room {
  *      wire              their types
  *     /  |  \
  *  storage transport client
+ *     |  |  api  |
  *     \  |  etcd |
  *     server   |
  *         \   /
@@ -50,9 +51,10 @@ export const LAW: Readonly<Record<string, Room>> = {
     },
   },
   dashboard: { uses: [], knows: ['client', 'wire'], packages: ['uplot'], node: false },
-  etcd: { uses: ['wire'], knows: ['kv', 'transport'], packages: ['protobufjs'], node: true },
+  api: { uses: ['wire'], knows: ['kv'], packages: [], node: false },
+  etcd: { uses: ['wire', 'api'], knows: ['kv', 'transport'], packages: ['protobufjs'], node: true },
   server: {
-    uses: ['raft', 'kv', 'storage', 'transport', 'wire', 'etcd'],
+    uses: ['raft', 'kv', 'storage', 'transport', 'wire', 'api', 'etcd'],
     knows: [],
     packages: ['ws', 'pino', 'leven'],
     node: true,

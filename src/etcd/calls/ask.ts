@@ -1,7 +1,6 @@
 /** Linearizable queries that are not about ranges of keys. */
 import type { FenceQuery, FenceResult, LeaseQuery, LeaseResult } from '../../kv/contract/operation.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { fromFailure } from '../../wire/failures.ts';
 import type { Call } from '../contract/call.ts';
 import { hasType } from './kv/has-type.ts';
 
@@ -19,13 +18,11 @@ export async function ask<Type extends Result['type']>(
   { link, timeoutMs }: Call,
 ): Promise<Answer<Type>> {
   const { result, revision, term } = await link.read({
-    type: 'read',
     timeoutMs,
     level: 'linearizable',
     minRevision: 0,
     query,
   });
-  if (result.type === 'failure') throw fromFailure(result.failure);
   if (hasType(result, type)) return { result, revision, term };
   throw new QuorateError('INTERNAL', `${type} was answered with ${result.type}`);
 }

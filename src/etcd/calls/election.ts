@@ -113,6 +113,6 @@ async function observeOne(
     key ??= event.record.key;
     if (Buffer.compare(event.record.key, key) !== 0) continue;
     const { modRevision: revision } = event.record;
-    await send({ header: headerOf(call, { revision, term: call.link.term }), kv: keyValue(event.record) });
+    await send({ header: headerOf(call, { revision, term: call.node.term() }), kv: keyValue(event.record) });
   }
 }

@@ -4,7 +4,7 @@ import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type * as schema from '../schema/lease.ts';
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
-import { PENDING_BYTES } from '../link/local-socket.ts';
+import { PENDING_BYTES } from '../link/node-link.ts';
 import { type Answer, ask } from './ask.ts';
 import { Failure } from './failure.ts';
 import { execute } from './kv/kv.ts';
@@ -53,7 +53,7 @@ export async function keepAlive(
   const failure = new Failure();
   const open = new Set<Promise<void>>();
   const renew = async (request: MessageOf<typeof schema.LeaseKeepAliveRequest>): Promise<void> => {
-    const release = call.link.socket.gather(PENDING_BYTES);
+    const release = call.link.gather(PENDING_BYTES);
     try {
       await send(await renewed(request, call));
     } catch (error) {

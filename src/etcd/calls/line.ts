@@ -149,5 +149,5 @@ export async function leave(
 async function leaveAfterwards(place: Place, call: Call): Promise<void> {
   const link = call.link.another();
   await leave(place, { ...call, link }).catch(() => {});
-  link.close();
+  link.disconnect();
 }

@@ -1,3 +1,5 @@
+import type { WatchChanges } from '../../api/connection.ts';
+import type { WatchMessage } from '../../api/local-client.ts';
 import type { KeyRange } from '../../kv/contract/operation.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
@@ -6,7 +8,6 @@ import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import type { Draft, MessageOf } from '../protobuf/message.ts';
 import type { Event } from '../schema/kv.ts';
 import type { WatchCreateRequest, WatchResponse } from '../schema/watch.ts';
-import type { WatchEvents, WatchNews } from '../link/node-link.ts';
 import type { Call } from '../contract/call.ts';
 import { fromQuorate, GRPC } from '../contract/status.ts';
 import type { Failure } from './failure.ts';
@@ -121,7 +122,6 @@ export class OpenWatch {
       this.#created = resolve;
       this.#number = this.#stream.call.link.watch(
         {
-          type: 'watch',
           range,
           from,
           filter: filterOf(filters),
@@ -140,11 +140,11 @@ export class OpenWatch {
     this.#answerAsking();
   }
 
-  #heard(news: WatchNews): void {
+  #heard(news: WatchMessage): void {
     switch (news.type) {
       case 'progress':
         return this.#progressed(news.revision);
-      case 'events':
+      case 'changes':
         return this.#changed(news);
       case 'failed':
         return this.#failed(fromFailedMessage(news));
@@ -164,7 +164,7 @@ export class OpenWatch {
     this.#created = null;
   }
 
-  #changed({ revision, more, events: received, bytes }: WatchEvents): void {
+  #changed({ revision, more, events: received, bytes }: WatchChanges): void {
     if (more && !this.#request.fragment) return this.#keepPart(received, bytes);
     const events = this.#parts.concat(received.map(eventOf));
     this.#forgetParts();
@@ -182,7 +182,7 @@ export class OpenWatch {
    */
   #keepPart(events: readonly WatchEvent[], bytes: number): void {
     for (const event of events) this.#parts.push(eventOf(event));
-    this.#release.push(this.#stream.call.link.socket.gather(bytes + RECORD_BYTES * events.length));
+    this.#release.push(this.#stream.call.link.gather(bytes + RECORD_BYTES * events.length));
     this.#taken(bytes);
   }
 

@@ -18,5 +18,5 @@ async function revisionAt(
   { link, timeoutMs }: Reader,
 ): Promise<number> {
   const query = { type: 'get', keys: [] } as const;
-  return (await link.read({ type: 'read', timeoutMs, level, minRevision: 0, query })).revision;
+  return (await link.read({ timeoutMs, level, minRevision: 0, query })).revision;
 }

@@ -6,7 +6,7 @@ import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../schema/
 import { etcdError } from '../contract/status.ts';
 import { type Call, headerOf } from '../contract/call.ts';
 import { isReversed, rangeOrNothing } from './kv/ranges.ts';
-import { PENDING_BYTES } from '../link/local-socket.ts';
+import { PENDING_BYTES } from '../link/node-link.ts';
 import { currentRevision, localRevision } from './revision.ts';
 import { Failure } from './failure.ts';
 import { NO_WATCH, OpenWatch, refusal, type WatchStream } from './open-watch.ts';
@@ -87,7 +87,7 @@ class Watches implements WatchStream {
       const now = request.create_request === undefined ? null : currentRevision(this.call);
       now?.catch(() => {});
       waiting += 1;
-      const release = this.call.link.socket.gather(PENDING_BYTES + keyBytesOf(request));
+      const release = this.call.link.gather(PENDING_BYTES + keyBytesOf(request));
       const previous = last;
       last = (async () => {
         await previous;
@@ -108,7 +108,7 @@ class Watches implements WatchStream {
   }
 
   async send(revision: number, response: Draft<WatchResponse>): Promise<void> {
-    const header = headerOf(this.call, { revision, term: this.call.link.term });
+    const header = headerOf(this.call, { revision, term: this.call.node.term() });
     try {
       await this.#send({ header, ...response });
     } catch (error) {

@@ -1,13 +1,15 @@
 /** The interfaces that a Quorate node provides to the etcd adapter. */
 import type { IncomingHttpHeaders } from 'node:http2';
+import type { Connect } from '../../api/connection.ts';
 import type { Caller } from '../../kv/contract/caller.ts';
-import type { FrameSocket } from '../../transport/index.ts';
 import type { EtcdError } from './status.ts';
 
 export interface EtcdNode {
   /** Returns the numeric cluster id and member id that etcd clients see. They never change and are never 0. */
   identity(): { readonly clusterId: bigint; readonly memberId: bigint };
   cluster(): EtcdCluster;
+  /** Returns the highest Raft term that this node has seen. It is cheaper than `cluster`. */
+  term(): number;
   /** Returns the numeric etcd member id for a node name. The node does not have to be a member yet. */
   memberNumber(name: string): bigint;
   /** Whether clients need a certificate or an access token. */
@@ -76,8 +78,8 @@ export interface ClusterActions {
 export interface Sender {
   readonly caller: Caller;
   readonly address: string;
-  /** Registers `socket` with the node as a client connection that has this sender's identity. */
-  readonly connect: (socket: FrameSocket) => void;
+  /** Opens a connection to the node that has this sender's identity. */
+  readonly connect: Connect;
   readonly actions: () => ClusterActions;
   /**
    * Watches the sender's credentials during a call, and calls `end` if they expire or are revoked. Returns a function

@@ -99,7 +99,7 @@ function textOf(json: Json): Uint8Array {
 
 function end(response: ServerResponse, status: number, parts: Parts, { link }: Call): void {
   if (response.destroyed) return;
-  response.once('close', link.socket.hold(lengthOf(parts)));
+  response.once('close', link.hold(lengthOf(parts)));
   response.writeHead(status, { ...HEADERS, 'content-length': lengthOf(parts) });
   for (const part of parts) response.write(part);
   response.end();
@@ -110,7 +110,7 @@ async function write(response: ServerResponse, parts: Parts, { link }: Call): Pr
   if (response.destroyed) return;
   if (!response.headersSent) response.writeHead(200, HEADERS);
   // Send the message as a single HTTP chunk unless it is very large, because some clients parse each chunk separately.
-  await link.socket.writeTo(response, lengthOf(parts) <= CHUNK_BYTES_MAX ? [Buffer.concat(parts)] : parts);
+  await link.writeTo(response, lengthOf(parts) <= CHUNK_BYTES_MAX ? [Buffer.concat(parts)] : parts);
 }
 
 /** The largest message that is copied into a single HTTP chunk. Copying this many bytes takes about 10 ms. */

@@ -111,7 +111,7 @@ function begin(stream: ServerHttp2Stream): void {
 
 async function write(stream: ServerHttp2Stream, parts: Parts, { link }: Call): Promise<void> {
   begin(stream);
-  await link.socket.writeTo(stream, parts);
+  await link.writeTo(stream, parts);
 }
 
 interface Status {
@@ -145,7 +145,7 @@ function finish(
     stream.sendTrailers(status);
     closeSoon(stream);
   });
-  if (last !== undefined) stream.on('close', last.call.link.socket.hold(last.data.length));
+  if (last !== undefined) stream.on('close', last.call.link.hold(last.data.length));
   stream.end(last?.data);
 }
 

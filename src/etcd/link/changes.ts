@@ -1,7 +1,8 @@
+import type { WatchMessage } from '../../api/local-client.ts';
 import type { KeyRange } from '../../kv/contract/operation.ts';
 import { fromFailedMessage } from '../../wire/failures.ts';
 import type { WatchEvent } from '../../wire/messages/watch-events.ts';
-import type { NodeLink, WatchNews } from './node-link.ts';
+import type { NodeLink } from './node-link.ts';
 
 const WINDOW_BYTES = 64 * 1024;
 
@@ -13,10 +14,10 @@ export async function* changes(
   from: number,
   { link, signal }: { readonly link: NodeLink; readonly signal: AbortSignal },
 ): AsyncGenerator<WatchEvent> {
-  const heard: WatchNews[] = [];
+  const heard: WatchMessage[] = [];
   let wake: (() => void) | null = null;
   const number = link.watch(
-    { type: 'watch', range, from, filter: 'all', previous: false, progressMs: 0, creditBytes: WINDOW_BYTES },
+    { range, from, filter: 'all', previous: false, progressMs: 0, creditBytes: WINDOW_BYTES },
     (news) => {
       heard.push(news);
       wake?.();
@@ -34,7 +35,7 @@ export async function* changes(
         });
       } else if (news.type === 'failed') {
         throw fromFailedMessage(news);
-      } else if (news.type === 'events') {
+      } else if (news.type === 'changes') {
         yield* news.events;
         link.credit(number, news.bytes);
       }

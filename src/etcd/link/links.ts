@@ -3,8 +3,8 @@
  * connection, client identity and client address.
  */
 import type { Socket } from 'node:net';
+import type { Connect } from '../../api/connection.ts';
 import type { Caller } from '../../kv/contract/caller.ts';
-import type { LocalSocket } from './local-socket.ts';
 import { NodeLink } from './node-link.ts';
 import type { Turns } from './turns.ts';
 
@@ -15,8 +15,7 @@ interface Connecting {
    * and one TCP connection.
    */
   readonly address?: string;
-  /** Registers `socket` with the node as a client connection. */
-  readonly connect: (socket: LocalSocket) => void;
+  readonly connect: Connect;
 }
 
 /**
@@ -26,7 +25,7 @@ interface Connecting {
 const LINKS_MAX = 256;
 
 export class Links {
-  /** The open links, indexed first by TCP connection, then by client identity and address. */
+  /** The links, indexed first by TCP connection, then by client identity and address. */
   readonly #links = new Map<Socket, Map<string, NodeLink>>();
   readonly #turns: Turns;
 
@@ -38,22 +37,20 @@ export class Links {
     const sender = `${caller} ${address}`;
     const links = this.#links.get(socket) ?? this.#follow(socket);
     const known = links.get(sender);
-    if (known !== undefined) {
+    if (known !== undefined && !known.isClosed) {
       if (links.size > 1) {
         links.delete(sender);
         links.set(sender, known);
       }
       return known;
     }
+    links.delete(sender);
     if (links.size >= LINKS_MAX) closeIdle(links);
-    const link = new NodeLink(connect, () => this.#turns.take(caller));
-    links.set(sender, link);
     // If the node forcibly disconnects this client, close its TCP connection too. Otherwise the responses that the
     // client has not read would stay in memory.
-    link.socket.once('terminated', () => socket.destroy());
-    link.socket.once('close', () => {
-      if (links.get(sender) === link) links.delete(sender);
-    });
+    const onTerminate = (): void => void socket.destroy();
+    const link = new NodeLink({ connect, turn: () => this.#turns.take(caller), onTerminate });
+    links.set(sender, link);
     return link;
   }
 
@@ -62,7 +59,7 @@ export class Links {
     this.#links.set(socket, links);
     socket.once('close', () => {
       this.#links.delete(socket);
-      for (const link of links.values()) link.close();
+      for (const link of links.values()) link.disconnect();
     });
     return links;
   }
@@ -70,15 +67,15 @@ export class Links {
   /** Whether any client on this TCP connection has responses that it has not read yet. */
   isSlow(socket: Socket): boolean {
     const links = this.#links.get(socket)?.values() ?? [];
-    return [...links].some((link) => link.socket.bufferedAmount > 0);
+    return [...links].some((link) => link.unsentBytes > 0);
   }
 }
 
-/** Closes the least recently used link that is idle. Does nothing if all links are busy. */
+/** Closes the least recently used link that is idle or closed. Does nothing if all links are busy. */
 function closeIdle(links: Map<string, NodeLink>): void {
   for (const [caller, link] of links) {
-    if (!link.isIdle) continue;
+    if (!link.isIdle && !link.isClosed) continue;
     links.delete(caller);
-    return link.close();
+    return link.disconnect();
   }
 }

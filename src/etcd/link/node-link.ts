@@ -1,136 +1,49 @@
 /**
- * An in-process client of the node, which speaks Quorate's client protocol. It gives each request an id, and routes
- * each answer to the etcd call that is waiting for it.
+ * The connection of one etcd client to the node. It passes the node's responses to their calls in small pieces, so that
+ * they do not block the event loop, and tells the node how much memory the client's calls hold.
  */
-import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
-import { decodeServerFrame, encodeClientMessages } from '../../wire/messages/client-codec.ts';
-import { CLIENT_FRAME_ELEMENTS_MAX, SERVER_FRAME_BYTES_MAX } from '../../wire/defaults.ts';
-import { joinFrames } from '../../wire/frames/frame.ts';
-import { QuorateError } from '../../wire/errors.ts';
-import { fromFailedMessage } from '../../wire/failures.ts';
-import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { decodeWatchEvents, type WatchEvent } from '../../wire/messages/watch-events.ts';
-import { LocalSocket } from './local-socket.ts';
+import type { Writable } from 'node:stream';
+import type { Connect, NodeResponse } from '../../api/connection.ts';
+import { asQuorateError, CLOSED, idsOf, LocalClient } from '../../api/local-client.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 
-type Numbered<Kind extends ClientMessage['type']> = Omit<Extract<ClientMessage, { type: Kind }>, 'id'>;
-export type ReadAnswer = Extract<ServerMessage, { type: 'answer' }>;
-export type WriteAnswer = Extract<ServerMessage, { type: 'written' }>;
-/** A message from the node to a watch: events, a progress notification, or a failure that ends the watch. */
-export type WatchNews = Extract<ServerMessage, { type: 'progress' | 'failed' }> | WatchEvents;
+/** The memory of the promises and callbacks of a request or response that waits in a stream, however small it is. */
+export const PENDING_BYTES = 2 * 1024;
 
-export interface WatchEvents extends Omit<Extract<ServerMessage, { type: 'events' }>, 'events'> {
-  readonly events: readonly WatchEvent[];
-  /** The encoded size of the events, which counts against the watch's flow-control window. */
-  readonly bytes: number;
+/** How many responses of the node are passed on in a row before other work may run. */
+const RESPONSES_PER_PIECE = 8;
+
+interface LinkParts {
+  readonly connect: Connect;
+  readonly turn: () => Promise<void>;
+  /** Called when the node disconnects the client to free memory. */
+  readonly onTerminate?: () => void;
 }
 
-type Told = Exclude<ServerMessage, { type: 'events' }> | WatchEvents;
-
-interface Open {
-  /** Delivers a message from the node to this request. Returns true if the request expects more messages. */
-  readonly tell: (message: Told) => boolean;
-  readonly isWrite: boolean;
-}
-
-const ID_MAX = 2 ** 32 - 1;
-/**
- * Queued requests are sent to the node together in one frame of at most this size; a larger request gets a frame of its
- * own. An element takes at least one byte, so the frame stays within the node's limits for both elements and bytes.
- */
-const SHARED_FRAME_BYTES = CLIENT_FRAME_ELEMENTS_MAX;
-
-/** How many answers from the node are delivered in a row before other work may run. */
-const ANSWERS_PER_PIECE = 8;
-
-export class NodeLink {
-  readonly socket: LocalSocket;
+export class NodeLink extends LocalClient {
   /** Resolves when this client may use the event loop again. Await it before each small step of a long task. */
   readonly turn: () => Promise<void>;
-  readonly #accept: (socket: LocalSocket) => void;
-  readonly #open = new Map<number, Open>();
-  /** Resolves when all frames that the node has sent so far were passed to their calls. */
-  #delivered: Promise<void> = Promise.resolve();
-  /** The large responses that are currently being encoded. Delivery of further answers waits for them. */
+  readonly #parts: LinkParts;
+  /** Resolves when all responses that the node has delivered so far were passed to their calls. */
+  #dispatched: Promise<void> = Promise.resolve();
+  /** The large responses that are currently being encoded. Further responses of the node wait for them. */
   readonly #writing = new Set<Promise<unknown>>();
-  #outbox: Uint8Array[] = [];
-  #outboxBytes = 0;
-  #lastId = 0;
-  #closedBy: QuorateError | null = null;
-  #term = 0;
+  /**
+   * For each response stream, a promise that resolves when all responses queued so far have been passed to the stream.
+   */
+  readonly #written = new WeakMap<Writable, Promise<void>>();
+  #unsentBytes = 0;
+  #requestBytes = 0;
 
-  /** `accept` registers the link's socket with the node as a client connection. */
-  constructor(accept: (socket: LocalSocket) => void, turn: () => Promise<void>) {
-    this.turn = turn;
-    this.socket = new LocalSocket(async (frame) => {
-      this.#delivered = this.#delivered
-        .then(() => this.#received(frame))
-        .catch((error: unknown) => this.#broken(error));
-      await this.#delivered;
-    });
-    this.socket.on('close', () => {
-      const reason = new QuorateError('UNAVAILABLE', 'the node has closed the connection');
-      this.#delivered = this.#delivered.then(() => this.#closed(reason));
-    });
-    this.#accept = accept;
-    accept(this.socket);
-    this.#send({
-      type: 'hello',
-      protocolMin: CLIENT_PROTOCOL.min,
-      protocolMax: CLIENT_PROTOCOL.max,
-      client: 'etcd',
-      clusterId: null,
-    });
-  }
-
-  /** The highest Raft term that the node has reported. */
-  get term(): number {
-    return this.#term;
+  constructor(parts: LinkParts) {
+    super(parts.connect);
+    this.#parts = parts;
+    this.turn = parts.turn;
   }
 
   /** True if the link has no pending request, no watch, and no response that the etcd client has yet to read. */
   get isIdle(): boolean {
-    return this.#open.size === 0 && this.socket.bufferedAmount === 0;
-  }
-
-  /** Sends a read request to the node and returns the answer. Rejects with the node's error if the request fails. */
-  async read(request: Numbered<'read'>): Promise<ReadAnswer> {
-    const answer = await this.#ask(request, false);
-    if (answer.type === 'answer') return answer;
-    throw new QuorateError('INTERNAL', `a read was answered with ${answer.type}`);
-  }
-
-  /**
-   * Sends a write request to the node and returns the answer. Rejects if the node fails the request. If the state
-   * machine refuses the operation, the promise resolves, and the answer's `reply` is a failure.
-   */
-  async write(request: Numbered<'write'>): Promise<WriteAnswer> {
-    const answer = await this.#ask(request, true);
-    if (answer.type === 'written') return answer;
-    throw new QuorateError('INTERNAL', `a write was answered with ${answer.type}`);
-  }
-
-  /** Starts a watch that passes its messages to `heard`. Returns the watch's id, for `credit` and `cancel`. */
-  watch(request: Numbered<'watch'>, heard: (news: WatchNews) => void): number {
-    return this.#request(request, {
-      isWrite: false,
-      tell: (message) => {
-        if (message.type === 'events' || message.type === 'progress' || message.type === 'failed')
-          heard(message);
-        return message.type !== 'failed';
-      },
-    });
-  }
-
-  credit(id: number, bytes: number): void {
-    if (this.#open.has(id)) this.#send({ type: 'credit', id, bytes });
-  }
-
-  askProgress(id: number): void {
-    if (this.#open.has(id)) this.#send({ type: 'askProgress', id });
-  }
-
-  cancel(id: number): void {
-    if (this.#open.delete(id)) this.#send({ type: 'cancel', id });
+    return this.pendingCount === 0 && this.#unsentBytes === 0;
   }
 
   /**
@@ -138,12 +51,12 @@ export class NodeLink {
    * is closed.
    */
   another(): NodeLink {
-    return new NodeLink(this.#accept, this.turn);
+    return new NodeLink({ connect: this.#parts.connect, turn: this.turn });
   }
 
   /**
    * Awaits `writing`, a task that encodes a large response, and returns its result. Meanwhile this link holds back
-   * further answers from the node. The node sees them as unread and stops answering this client, so large responses
+   * further responses of the node. The node sees them as unread and stops answering this client, so large responses
    * cannot pile up in memory.
    */
   async whileWriting<T>(writing: Promise<T>): Promise<T> {
@@ -155,72 +68,106 @@ export class NodeLink {
     }
   }
 
-  close(): void {
-    this.socket.close();
+  /** Adds the size of an unsent response to `unsentBytes`, until the returned function is called. */
+  hold(bytes: number): () => void {
+    this.#addUnsent(bytes);
+    return () => this.#addUnsent(-bytes);
   }
 
-  async #ask(request: Numbered<'read'> | Numbered<'write'>, isWrite: boolean): Promise<Told> {
-    return await new Promise((resolve, reject) => {
-      this.#request(request, {
-        isWrite,
-        tell: (message) => {
-          if (message.type === 'failed') reject(fromFailedMessage(message));
-          else resolve(message);
-          return false;
-        },
-      });
-    });
-  }
-
-  #request(request: Numbered<'read'> | Numbered<'write'> | Numbered<'watch'>, open: Open): number {
-    const id = this.#nextId();
-    this.#open.set(id, open);
-    try {
-      if (this.#closedBy !== null) throw this.#closedBy;
-      // Put `id` before the spread, because V8 11 is slow at adding a property after it has copied an object.
-      this.#send({ id, ...request });
-    } catch (error) {
-      this.#tell(id, failureOf(id, error));
-    }
-    return id;
-  }
-
-  #nextId(): number {
-    do this.#lastId = this.#lastId === ID_MAX ? 1 : this.#lastId + 1;
-    while (this.#open.has(this.#lastId));
-    return this.#lastId;
+  #addUnsent(bytes: number): void {
+    this.#unsentBytes += bytes;
+    this.connection?.unsentChanged();
   }
 
   /**
-   * Queues a message for the node. Messages from the same event-loop turn are sent as one frame, up to a size limit.
-   * The message is encoded at once, so that an error is thrown in the call that has caused it.
+   * Writes a response to the etcd client, after earlier responses on the same stream. The response counts in
+   * `unsentBytes` until it has been sent, and the promise resolves then. The parts are written one at a time, because
+   * Node.js's HTTP/2 would otherwise copy all of them in one event-loop turn.
    */
-  #send(message: ClientMessage): void {
-    const frame = encodeClientMessages([message]);
-    if (this.#outboxBytes + frame.length > SHARED_FRAME_BYTES) this.#flush();
-    if (this.#outbox.length === 0) setImmediate(() => this.#flush());
-    this.#outbox.push(frame);
-    this.#outboxBytes += frame.length;
+  async writeTo(stream: Writable, parts: readonly Uint8Array[]): Promise<void> {
+    const held = parts.map((part) => ({ part, release: this.hold(part.length + PENDING_BYTES) }));
+    const previous = this.#written.get(stream);
+    let taken = Promise.resolve();
+    const writeAll = async (): Promise<void> => {
+      await previous;
+      for (const { part, release } of held) {
+        await taken;
+        taken = write(stream, part).then(release);
+      }
+    };
+    const written = writeAll();
+    this.#written.set(stream, written);
+    await written;
+    await taken;
   }
 
-  #flush(): void {
-    const frames = this.#outbox;
-    this.#outbox = [];
-    this.#outboxBytes = 0;
-    if (frames.length > 0) this.socket.deliver(joinFrames(frames));
+  /**
+   * Counts data that a call has to keep against the client's memory limit, until the returned function is called: a
+   * part of a response, or a request of a stream that waits for its response.
+   */
+  gather(bytes: number): () => void {
+    const setBytes = this.meter();
+    setBytes(bytes);
+    return () => setBytes(0);
   }
 
-  async #received(frame: Uint8Array): Promise<void> {
+  /**
+   * Returns a function that counts a growing buffer against the client's memory limit. Call that function with the
+   * number of bytes buffered so far, and with 0 when the buffer is released.
+   */
+  meter(): (bytes: number) => void {
+    let counted = 0;
+    return (bytes) => {
+      if (bytes === counted) return;
+      this.#requestBytes += bytes - counted;
+      counted = bytes;
+      this.connection?.holdsRequests(this.#requestBytes);
+    };
+  }
+
+  override get unsentBytes(): number {
+    return this.#unsentBytes;
+  }
+
+  override deliver(responses: readonly NodeResponse[], bytes: number): void {
+    // Do not call `hold`. The node is in the middle of sending, and would react by sending the same responses again.
+    this.#unsentBytes += bytes;
+    this.#dispatched = this.#dispatched
+      .then(() => this.#dispatchInPieces(responses))
+      .catch((error: unknown) => this.disconnect(asQuorateError(error)))
+      .then(() => this.#addUnsent(-bytes));
+  }
+
+  /** Drops the reason. NO_QUORUM would end the watches of etcd's clients, which move to another node after `CLOSED`. */
+  override interrupt(): void {
+    super.interrupt(CLOSED);
+  }
+
+  override terminate(): void {
+    super.terminate();
+    this.#parts.onTerminate?.();
+  }
+
+  protected override failPending(reason: QuorateError): void {
+    this.#dispatched = this.#dispatched.then(() => this.#failInPieces(reason));
+  }
+
+  async #failInPieces(reason: QuorateError): Promise<void> {
+    for (const failure of this.failuresOfPending(reason)) {
+      this.dispatch(failure.id, failure);
+      await this.turn();
+    }
+  }
+
+  async #dispatchInPieces(responses: readonly NodeResponse[]): Promise<void> {
     await this.#nextPiece();
-    const decoded = decodeServerFrame(frame, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
-    if (!decoded.ok) throw new Error(`the node has sent an invalid frame: ${decoded.reason}`);
     let count = 0;
-    for (const message of decoded.value) {
-      if (message.type === 'events') await this.#tellWatches(message);
-      else if (message.type === 'failed' && message.id === 0) await this.#closed(fromFailedMessage(message));
-      else this.#heard(message);
-      count += 1;
-      if (count % ANSWERS_PER_PIECE === 0) await this.#nextPiece();
+    for (const response of responses) {
+      for (const id of idsOf(response)) {
+        this.dispatch(id, response);
+        count += 1;
+        if (response.type === 'changes' || count % RESPONSES_PER_PIECE === 0) await this.#nextPiece();
+      }
     }
   }
 
@@ -228,52 +175,12 @@ export class NodeLink {
     if (this.#writing.size > 0) await Promise.allSettled(this.#writing);
     await this.turn();
   }
-
-  async #tellWatches(message: Extract<ServerMessage, { type: 'events' }>): Promise<void> {
-    const decoded = decodeWatchEvents(message.events, { frameBytesMax: SERVER_FRAME_BYTES_MAX });
-    if (!decoded.ok) throw new Error(`the node has sent invalid events: ${decoded.reason}`);
-    const told = { ...message, events: decoded.value, bytes: message.events.length };
-    for (const id of message.ids) {
-      this.#tell(id, told);
-      await this.#nextPiece();
-    }
-  }
-
-  #heard(message: Exclude<ServerMessage, { type: 'events' }>): void {
-    if ('topology' in message) this.#term = Math.max(this.#term, message.topology.term);
-    if ('id' in message) this.#tell(message.id, message);
-  }
-
-  #tell(id: number, message: Told): void {
-    const open = this.#open.get(id);
-    if (open !== undefined && !open.tell(message)) this.#open.delete(id);
-  }
-
-  /** Closes the link because a frame of the node could not be delivered. It is unknown which requests it answered. */
-  async #broken(error: unknown): Promise<void> {
-    await this.#closed(asQuorateError(error));
-    this.close();
-  }
-
-  /** Fails all pending requests because the connection has closed. Pending writes get the outcome `unknown`. */
-  async #closed({ code, message, details }: QuorateError): Promise<void> {
-    this.#closedBy ??= new QuorateError(code, message, { details });
-    const open = [...this.#open];
-    this.#open.clear();
-    for (const [id, { tell, isWrite }] of open) {
-      tell({ type: 'failed', id, code, message, outcome: isWrite ? 'unknown' : 'not-applied', details });
-      await this.turn();
-    }
-  }
 }
 
-function asQuorateError(error: unknown): QuorateError {
-  if (QuorateError.is(error)) return error;
-  return new QuorateError('INTERNAL', error instanceof Error ? error.message : String(error));
-}
-
-/** Returns the failure of a request that was not sent. */
-function failureOf(id: number, error: unknown): Told {
-  const { code, message, details } = asQuorateError(error);
-  return { type: 'failed', id, code, message, outcome: 'not-applied', details };
+/** Resolves when the stream has sent the data, or will never send it. */
+async function write(stream: Writable, data: Uint8Array): Promise<void> {
+  if (stream.destroyed || stream.writableEnded) return;
+  await new Promise((resolve) => {
+    stream.write(data, resolve);
+  });
 }

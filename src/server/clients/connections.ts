@@ -1,6 +1,6 @@
 /**
  * Handles client connections inside the node's event loop: admission, limits and answers. A connection is only a
- * numeric id here, and may stand for a WebSocket or for a single HTTP request.
+ * numeric id here, and may stand for a WebSocket, an etcd client or a single HTTP request.
  */
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { AnyQueryResult, Failure, Reply } from '../../kv/contract/operation.ts';
@@ -22,7 +22,7 @@ import { needsOfQuery, needsOfWatch } from '../authorization/needs.ts';
 import type { Denial, Rights } from '../authorization/rights.ts';
 import { Admission } from './admission.ts';
 import { becauseOfBug, clientFailure, type Why } from '../contract/client-failure.ts';
-import { answerHello } from './greeting.ts';
+import { answerHello, notAMember } from './greeting.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import type {
@@ -75,7 +75,7 @@ interface ConnectedClient extends Sender {
   heardAt: Millis;
   greeted: boolean;
   readonly address: string | undefined;
-  /** True for a client in the same process. Such a client is never disconnected for being idle. */
+  /** True for a client in the same process. Such a client sends no `hello`, and is never disconnected for being idle. */
   readonly isLocal: boolean;
 }
 
@@ -159,6 +159,7 @@ export class ClientConnections {
     this.#clients.set(connection, { connection, caller, address, isLocal, heardAt: now, greeted: false });
     this.#requests.openConnection(connection);
     if (this.#clients.size === 1) this.#silenceCheckAt = now + SILENCE_MS_MAX;
+    if (isLocal && !this.members.hasSelf) this.#hangUp(connection, ...notAMember(this.#facts.self));
   }
 
   /**
@@ -222,7 +223,7 @@ export class ClientConnections {
     // A message that was received before the pause can still arrive here, and must not restart the timeout.
     client.heardAt = Math.max(client.heardAt, now);
     for (const message of messages) {
-      if (!client.greeted && message.type !== 'hello') {
+      if (!client.greeted && !client.isLocal && message.type !== 'hello') {
         return this.#hangUp(connection, 'FRAME_INVALID', 'the first message must be hello');
       }
       switch (message.type) {

@@ -96,8 +96,7 @@ export class FrameIntake {
   receive(source: FrameSource, data: Uint8Array): void {
     const opened = openClientFrame(data, this.#limits);
     if (!opened.ok) return this.#condemn(source, opened.reason);
-    this.#notePresent(source.caller);
-    this.pauses.noteFrame(source.caller);
+    this.noteActive(source.caller);
     const queues = this.#byCaller.get(source.caller);
     const waiting = queues?.small.get(source) ?? queues?.others.get(source);
     if (waiting !== undefined) {
@@ -113,6 +112,12 @@ export class FrameIntake {
     const { small, others } = queues ?? this.#newQueues(source.caller);
     (data.length <= SMALL_BYTES && !isRead ? small : others).set(source, backlog);
     this.#scheduleNext();
+  }
+
+  /** Records that a caller has sent requests. */
+  noteActive(caller: Caller): void {
+    this.#notePresent(caller);
+    this.pauses.noteFrame(caller);
   }
 
   readonly #scheduleNext = (): void => {

@@ -1,5 +1,6 @@
 /** Builds the node's answer to `hello`, the first message of a client connection. */
 import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import type { MemberId } from '../../raft/contract/types.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 import { CLIENT_PROTOCOL, negotiate } from '../../wire/versions.ts';
@@ -28,10 +29,7 @@ export function answerHello(
     const message = `this node belongs to cluster ${clusterId}, not to ${theirs}`;
     return ['WRONG_CLUSTER', message, { hint: RESTORED }];
   }
-  if (!members.hasSelf) {
-    const message = `${nameOf(self)} is not a member according to its log: it has just joined and is fetching its data, or it was removed`;
-    return ['NO_QUORUM', message];
-  }
+  if (!members.hasSelf) return notAMember(self);
   const { keyBytesMax, valueBytesMax, requestBytesMax, inFlightPerConnectionMax: inFlightMax } = limits;
   return {
     type: 'welcome',
@@ -41,4 +39,10 @@ export function answerHello(
     topology: members.topology(),
     limits: { keyBytesMax, valueBytesMax, requestBytesMax, inFlightMax },
   };
+}
+
+/** Returns the error for all new clients of a node that is not a member of its cluster. */
+export function notAMember(self: MemberId): Refusal {
+  const message = `${nameOf(self)} is not a member according to its log: it has just joined and is fetching its data, or it was removed`;
+  return ['NO_QUORUM', message];
 }

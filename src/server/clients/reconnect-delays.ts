@@ -3,6 +3,7 @@
  * connect to a starting node. Refusing thousands of them again and again would slow down its start.
  */
 import type { Millis } from '../../raft/contract/types.ts';
+import { QuorateError } from '../../wire/errors.ts';
 
 /**
  * The gap between the retry times that are assigned to refused clients. Refusing a client takes about 0.5 ms, so the
@@ -15,8 +16,18 @@ const WAIT_MS_MAX: Millis = 10_000;
 export class ReconnectDelays {
   #last: Millis = 0;
 
+  /**
+   * Returns the error for a new client. `recovering` is its message if the node has lost its data, and null if the node
+   * is merely starting.
+   */
+  rejection(recovering: string | null, waitingFor: string, now: Millis): QuorateError {
+    const details = { retryAfterMs: this.#next(now) };
+    if (recovering !== null) return new QuorateError('RECOVERING', recovering, { details });
+    return new QuorateError('NO_QUORUM', `this node does not serve yet: ${waitingFor}`, { details });
+  }
+
   /** Returns how many milliseconds the next client should wait. */
-  next(now: Millis): Millis {
+  #next(now: Millis): Millis {
     this.#last = Math.min(Math.max(this.#last, now) + GAP_MS, now + WAIT_MS_MAX);
     return Math.ceil(this.#last - now);
   }

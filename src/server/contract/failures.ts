@@ -18,6 +18,15 @@ export function brokenInvariant(error: unknown): QuorateError {
   return new QuorateError('INTERNAL', `a bug in Quorate stopped the node: ${message}`, { cause: error });
 }
 
+/**
+ * Returns the error with which open requests fail when the consensus core stops. `behind` means that the node is about
+ * to restart its core from a snapshot that it has received.
+ */
+export function interruption(why: 'stopping' | 'behind'): QuorateError {
+  if (why === 'stopping') return new QuorateError('SHUTTING_DOWN', 'the node is stopping');
+  return new QuorateError('NO_QUORUM', 'the node was far behind and is installing a snapshot; try again');
+}
+
 /** Returns a function that logs an exception which has failed a request. It skips repeats, which a client can cause. */
 export function logsBugsTo(logger: Logger): (error: unknown) => void {
   let last = '';

@@ -1,4 +1,5 @@
 /** The inputs (events) and outputs (effects) of a node's event loop. The loop learns of the outside only by events. */
+import type { NodeResponse } from '../../api/connection.ts';
 import type { Caller } from '../../kv/contract/caller.ts';
 import type { HistoryKept } from '../../kv/history/compaction.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
@@ -6,7 +7,7 @@ import type { Explain } from '../../raft/contract/explain.ts';
 import type { Fetch, MembersInForce, Write } from '../../raft/contract/io.ts';
 import type { Membership } from '../../raft/contract/membership.ts';
 import type { LogIndex, MemberId, Millis, Position, Term, WriteSeq } from '../../raft/contract/types.ts';
-import type { ReceivedMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import type { ReceivedMessage } from '../../wire/messages/client-protocol.ts';
 import type { PeerMessage, Resource } from '../../wire/messages/peer-protocol.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import type { KeyRanges } from '../authorization/key-ranges.ts';
@@ -26,7 +27,8 @@ export type LoopEvent =
       /** The client's IP address, for the audit trail. Missing for requests of the node itself. */
       readonly address?: string | undefined;
       /**
-       * True for a client in the same process. No idle timeout applies, because its connection cannot fail silently.
+       * True if the adapter of HTTP or etcd has opened the connection. It needs no `hello`, and no idle timeout
+       * applies, because it cannot fail silently.
        */
       readonly isLocal?: boolean | undefined;
     }
@@ -89,7 +91,7 @@ export interface LoopPorts {
   /** The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly. */
   lacks(leader: MemberId): void;
   toPeer(peer: MemberId, message: PeerMessage): void;
-  toClient(connection: ConnectionId, message: ServerMessage): void;
+  toClient(connection: ConnectionId, message: NodeResponse): void;
   readonly answerMemory: AnswerMemory;
   /** Closes a client connection after its queued messages have been sent. */
   closeClient(connection: ConnectionId): void;

@@ -2,15 +2,13 @@
  * Runs drills: failover tests in which an operator makes the leader fail on purpose. Checks that the drill is allowed,
  * stores a record of it, and injects the fault.
  */
+import type { KvClient } from '../../api/local-client.ts';
 import type { KvRecord, TxnOperation } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { PeerStatus } from '../../raft/status.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { ErrorDetails } from '../../wire/errors.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { fromFailedMessage, fromFailure } from '../../wire/failures.ts';
-import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { drillRefusal } from './preconditions.ts';
 import { DRILLS_PREFIX } from '../../wire/keys/node-records.ts';
@@ -39,7 +37,7 @@ export interface DrilledNode {
     readonly raft: { status(): { readonly peers: readonly PeerStatus[] } };
     readonly machine: Pick<StateMachine, 'isUnfinished' | 'query'>;
   } | null;
-  submit(message: Extract<ClientMessage, { type: 'read' | 'write' }>): Promise<ServerMessage>;
+  readonly client: KvClient;
 }
 
 export interface BegunDrill extends DrillFacts {
@@ -119,17 +117,14 @@ export class Drills {
     readonly records: readonly KvRecord[];
     readonly revision: number;
   }> {
-    const answer = await this.#node.submit({
-      type: 'read',
-      id: 1,
+    const answer = await this.#node.client.read({
       timeoutMs: TIMEOUT_MS,
       level: 'linearizable',
       minRevision: 0,
       query: ALL_DRILLS,
     });
-    if (answer.type === 'failed') throw fromFailedMessage(answer);
-    if (answer.type !== 'answer' || answer.result.type !== 'scan')
-      throw new QuorateError('INTERNAL', `a scan was answered with ${answer.type}`);
+    if (answer.result.type !== 'scan')
+      throw new QuorateError('INTERNAL', `a scan was answered with ${answer.result.type}`);
     const { records } = answer.result;
     const date = faults.date();
     // Ignore records with a future date: either they were written with a wrong clock, or this node's clock is wrong.
@@ -145,19 +140,8 @@ export class Drills {
 
   /** Executes the transaction through the log. Returns true if its conditions held. */
   async #written(txn: TxnOperation): Promise<boolean> {
-    const answer = await this.#node.submit({
-      type: 'write',
-      id: 1,
-      timeoutMs: TIMEOUT_MS,
-      session: 0n,
-      sequence: 0,
-      operation: encodeOperation(txn),
-    });
-    if (answer.type === 'failed') throw fromFailedMessage(answer);
-    if (answer.type !== 'written')
-      throw new QuorateError('INTERNAL', `a write was answered with ${answer.type}`);
-    if (answer.reply.type === 'failure') throw fromFailure(answer.reply.failure);
-    return answer.reply.type === 'txn' && answer.reply.succeeded;
+    const { reply } = await this.#node.client.write({ operation: txn, timeoutMs: TIMEOUT_MS });
+    return reply.type === 'txn' && reply.succeeded;
   }
 
   #facts({ fault, forMs }: DrillOrder): DrillFacts {

@@ -1,7 +1,7 @@
 /** What the HTTP routes need of the node. */
 import type { EventEmitter } from 'node:events';
+import type { KvClient } from '../../api/local-client.ts';
 import type { Caller } from '../../kv/contract/caller.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { Need } from '../authorization/needs.ts';
 import type { MemberWish } from '../cluster/changes.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
@@ -32,14 +32,8 @@ export interface HttpNode {
   recentPast(sinceMs: number): RecentPast;
   /** Returns the node's metrics in the Prometheus text format. */
   metrics(): string;
-  /**
-   * Sends a request through the node's event loop, like a request of a WebSocket client. The loop answers by the
-   * request's deadline. The request is abandoned if `response` closes first.
-   */
-  submit(
-    message: Extract<ClientMessage, { type: 'read' | 'write' }>,
-    response: EventEmitter,
-  ): Promise<ServerMessage>;
+  /** Returns the caller's interface for reads and writes. A request is abandoned if `response` closes first. */
+  client(response: EventEmitter): KvClient;
   /** Transfers leadership to node `to`. If `to` is null, the follower with the longest log is chosen. */
   transfer(to: string | null): Promise<TransferOutcome>;
   /** Founds a cluster; see `RunningNode.init`. */

@@ -1,5 +1,6 @@
 /** `/v1/kv/…`: one operation for each request. Values are raw bytes, and everything else is JSON. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { ReadResponse } from '../../api/local-client.ts';
 import type {
   Bytes,
   GetQuery,
@@ -11,10 +12,7 @@ import type {
   ScanResult,
 } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
-import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { fromFailedMessage, fromFailure } from '../../wire/failures.ts';
-import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import { sendBody, sendError, sendJson, sendNotAllowed } from './answers.ts';
 import {
@@ -147,7 +145,7 @@ function isBefore(key: Bytes, end: Bytes | null): boolean {
   return end === null || end.length === 0 || Buffer.compare(key, end) < 0;
 }
 
-function describeRead(response: ServerResponse, answer: Extract<ServerMessage, { type: 'answer' }>): void {
+function describeRead(response: ServerResponse, answer: ReadResponse): void {
   response.setHeader('quorate-revision', answer.revision);
   response.setHeader('quorate-term', answer.term);
   response.setHeader('quorate-level', answer.level);
@@ -155,7 +153,7 @@ function describeRead(response: ServerResponse, answer: Extract<ServerMessage, {
 }
 
 interface ReadOutcome {
-  readonly answer: Extract<ServerMessage, { type: 'answer' }>;
+  readonly answer: ReadResponse;
   /** The revision that was read: `atRevision` if the request has that parameter, otherwise the current revision. */
   readonly revision: number;
   readonly result: GetResult | ScanResult;
@@ -175,21 +173,13 @@ async function read(
   const revision = whole(url, 'atRevision', 1);
   const filter = filterOf(url);
   const isPlain = revision === null && filter === undefined;
-  const answer = await node.submit(
-    {
-      type: 'read',
-      id: 1,
-      timeoutMs: timeoutOf(url),
-      level,
-      minRevision: whole(url, 'minRevision', 0) ?? 0,
-      query: isPlain ? query : { type: 'past', revision: revision ?? PRESENT, read: query, filter },
-    },
-    response,
-  );
-  if (answer.type === 'failed') throw fromFailedMessage(answer);
-  if (answer.type !== 'answer') throw new QuorateError('INTERNAL', `a read was answered with ${answer.type}`);
+  const answer = await node.client(response).read({
+    timeoutMs: timeoutOf(url),
+    level,
+    minRevision: whole(url, 'minRevision', 0) ?? 0,
+    query: isPlain ? query : { type: 'past', revision: revision ?? PRESENT, read: query, filter },
+  });
   const { result } = answer;
-  if (result.type === 'failure') throw fromFailure(result.failure);
   const of = revision ?? answer.revision;
   if (result.type === 'past') return { answer, revision: of, result: result.result, resume: result.resume };
   if (result.type === 'txn' || !isQueryResult(result)) {
@@ -204,22 +194,8 @@ async function serveWrite(
   node: HttpNode,
   operation: Operation,
 ): Promise<void> {
-  const answer = await node.submit(
-    {
-      type: 'write',
-      id: 1,
-      timeoutMs: timeoutOf(url),
-      session: 0n,
-      sequence: 0,
-      operation: encodeOperation(operation),
-    },
-    response,
-  );
-  if (answer.type === 'failed') throw fromFailedMessage(answer);
-  if (answer.type !== 'written')
-    throw new QuorateError('INTERNAL', `a write was answered with ${answer.type}`);
-  if (answer.reply.type === 'failure') throw fromFailure(answer.reply.failure);
-  return sendJson(response, 200, replyJson(answer.reply));
+  const { reply } = await node.client(response).write({ operation, timeoutMs: timeoutOf(url) });
+  return sendJson(response, 200, replyJson(reply));
 }
 
 /** Serves `/v1/compact`. The path is not under `/v1/kv`, because compaction applies to the whole store. */

@@ -1,10 +1,8 @@
 import type { EventEmitter } from 'node:events';
+import type { ClientInfo, OpenConnection } from '../../api/connection.ts';
+import { type KvClient, LocalClient } from '../../api/local-client.ts';
 import type { Caller } from '../../kv/contract/caller.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
 import { QuorateError } from '../../wire/errors.ts';
-import { fromFailedMessage } from '../../wire/failures.ts';
-import { CLIENT_PROTOCOL } from '../../wire/versions.ts';
-import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { BACKUPS_PREFIX } from '../../wire/keys/node-records.ts';
 import { recordBackup } from '../backups/last-backup.ts';
 import { NewestDate } from '../contract/dated-records.ts';
@@ -14,7 +12,7 @@ import type { HttpBodies } from './bodies.ts';
 import type { Need } from '../authorization/needs.ts';
 import type { Audit } from '../contract/audit.ts';
 import type { RulesSource } from '../contract/host.ts';
-import type { ConnectionId, TransferOutcome } from '../contract/loop-io.ts';
+import type { TransferOutcome } from '../contract/loop-io.ts';
 import type { MemberWish } from '../cluster/changes.ts';
 import type { InitOptions, InitResult } from '../cluster/init-requests.ts';
 import { expose } from '../metrics/exposition.ts';
@@ -39,7 +37,7 @@ export interface HttpOwner extends Pick<DrilledNode, 'faults'> {
   core(): (HttpCore & ReturnType<DrilledNode['core']>) | null;
   init(options: InitOptions): Promise<InitResult>;
   readonly changeMembers: HttpNode['changeMembers'];
-  nextId(): ConnectionId;
+  readonly connect: OpenConnection;
   status(): NodeStatus;
   /** Returns the part of the status that is cheap to compute, so it can be checked for every request. */
   condition(): NodeCondition;
@@ -50,36 +48,20 @@ export interface HttpOwner extends Pick<DrilledNode, 'faults'> {
   readonly descriptors?: () => DescriptorFigures | null;
 }
 
-interface OpenRequest {
-  readonly isWrite: boolean;
-  readonly answer: Deferred<ServerMessage>;
-}
-
-/**
- * The errors with which open requests fail when the consensus core stops. `behind` means that the node is about to
- * restart its core from a snapshot that it has received.
- */
-const INTERRUPTIONS = {
-  stopping: { code: 'SHUTTING_DOWN', message: 'the node is stopping' },
-  behind: { code: 'NO_QUORUM', message: 'the node was far behind and is installing a snapshot; try again' },
-} as const;
-
-/**
- * Passes HTTP requests to the node's event loop. The loop sees each HTTP request as a separate client connection that
- * sends one message and receives one answer.
- */
+/** Carries out what the HTTP routes ask of the node. Each read or write gets a connection of its own. */
 export class HttpRequests
-  implements Omit<HttpNode, 'caller' | 'require' | 'audit' | 'init' | 'submit' | 'takeSnapshot'>
+  implements Omit<HttpNode, 'caller' | 'require' | 'audit' | 'init' | 'client' | 'takeSnapshot'>
 {
+  /** Makes the reads and writes of the node itself. */
+  readonly ownClient: KvClient = this.#clientFor({ caller: 'node', protocol: 'http' });
   readonly limits: NodeLimits;
   readonly drills: Drills;
   readonly bodies: HttpBodies;
   readonly #owner: HttpOwner;
-  readonly #open = new Map<ConnectionId, OpenRequest>();
   readonly #backups: NewestDate;
   readonly #transfers = new Set<Deferred<TransferOutcome>>();
-  /** True once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
-  #isStopped = false;
+  /** Set once the node is stopping. The HTTP port stays open a moment longer, and new requests must be refused. */
+  #stoppedBy: QuorateError | null = null;
 
   constructor(owner: HttpOwner, limits: NodeLimits, bodies: HttpBodies) {
     this.bodies = bodies;
@@ -90,7 +72,7 @@ export class HttpRequests
       faults: owner.faults,
       status: () => owner.status(),
       core: () => owner.core(),
-      submit: (message) => this.submit(message, 'node'),
+      client: this.ownClient,
     });
   }
 
@@ -106,7 +88,7 @@ export class HttpRequests
       status: () => this.status(),
       recentPast: (sinceMs) => this.recentPast(sinceMs),
       metrics: () => this.metrics(),
-      submit: (message, response) => this.submit(message, caller, response, address),
+      client: (response) => this.#clientFor({ caller, address, protocol: 'http' }, response),
       init: (options) => this.#owner.init(options),
       transfer: (to) => this.transfer(to),
       catchUp: (timeoutMs) => this.catchUp(timeoutMs),
@@ -148,24 +130,23 @@ export class HttpRequests
     );
   }
 
-  /**
-   * Sends a request to the node's event loop, which answers by the request's deadline. If the client disconnects first,
-   * the request is abandoned.
-   */
-  async submit(
-    message: Extract<ClientMessage, { type: 'read' | 'write' }>,
-    caller: Caller,
-    response?: EventEmitter,
-    address?: string,
-  ): Promise<ServerMessage> {
-    const core = this.#servingCore();
-    const connection = this.#owner.nextId();
-    const answer = new Deferred<ServerMessage>();
-    this.#open.set(connection, { isWrite: message.type === 'write', answer });
-    core.post({ type: 'clientOpened', connection, caller, address });
-    core.post({ type: 'clientMessages', connection, messages: [HELLO, message] });
-    response?.once('close', () => this.#hungUp(connection));
-    return await answer.promise;
+  #clientFor(info: ClientInfo, response?: EventEmitter): KvClient {
+    const call = async <T>(request: (client: KvClient) => Promise<T>): Promise<T> => {
+      this.#servingCore();
+      const client = new LocalClient((adapter) => this.#owner.connect(info, adapter));
+      response?.once('close', () => {
+        if (client.pendingCount > 0) client.disconnect(new QuorateError('ABORTED', 'the client has hung up'));
+      });
+      try {
+        return await request(client);
+      } finally {
+        client.disconnect();
+      }
+    };
+    return {
+      read: (request) => call((client) => client.read(request)),
+      write: (request) => call((client) => client.write(request)),
+    };
   }
 
   /**
@@ -184,25 +165,13 @@ export class HttpRequests
   }
 
   #servingCore(): Pick<RunningCore, 'post'> {
-    if (this.#isStopped) {
-      const { code, message: why } = INTERRUPTIONS.stopping;
-      throw new QuorateError(code, why);
-    }
+    if (this.#stoppedBy !== null) throw this.#stoppedBy;
     const { phase, waitingFor } = this.#owner.condition();
     if (phase === 'recovering' || phase === 'forked') throw new QuorateError('RECOVERING', waitingFor);
     if (phase === 'stalled') throw new QuorateError('NO_QUORUM', waitingFor);
     if (phase === 'starting')
       throw new QuorateError('NO_QUORUM', `the node does not serve yet: ${waitingFor}`);
     return this.#core();
-  }
-
-  /** Abandons an HTTP request whose client has disconnected. Does nothing if the request was already answered. */
-  #hungUp(connection: ConnectionId): void {
-    const open = this.#open.get(connection);
-    if (open === undefined) return;
-    this.#open.delete(connection);
-    open.answer.reject(new QuorateError('ABORTED', 'the client has hung up'));
-    this.#owner.core()?.post({ type: 'clientClosed', connection });
   }
 
   async takeSnapshot(timeoutMs: number, caller: Caller): Promise<HeldSnapshot> {
@@ -218,18 +187,14 @@ export class HttpRequests
   }
 
   async catchUp(timeoutMs: number): Promise<void> {
-    const answer = await this.submit({ ...BARRIER, timeoutMs }, 'node');
-    if (answer.type === 'failed') throw fromFailedMessage(answer);
+    await this.ownClient.read({ ...BARRIER, timeoutMs });
   }
 
   async backedUp(): Promise<void> {
     const { wallClock } = this.status();
     if (wallClock === null) return;
-    const operation = encodeOperation(recordBackup(wallClock.nowMs));
-    const message = { type: 'write', id: 1, timeoutMs: RECORD_TIMEOUT_MS, session: 0n, sequence: 0 } as const;
     try {
-      const answer = await this.submit({ ...message, operation }, 'node');
-      if (answer.type === 'failed') throw fromFailedMessage(answer);
+      await this.ownClient.write({ operation: recordBackup(wallClock.nowMs), timeoutMs: RECORD_TIMEOUT_MS });
     } catch (error) {
       this.#owner.past.log.warn({ err: error }, 'a backup was fetched, but its time could not be stored');
     }
@@ -255,33 +220,10 @@ export class HttpRequests
     );
   }
 
-  /**
-   * Delivers a message from the node's event loop to the HTTP request that `connection` stands for. Returns false if
-   * `connection` is not an open HTTP request. Messages that are not answers, such as `welcome` and `topology`, are
-   * ignored.
-   */
-  answered(connection: ConnectionId, message: ServerMessage): boolean {
-    const open = this.#open.get(connection);
-    if (open === undefined) return false;
-    if (message.type === 'written' || message.type === 'answer' || message.type === 'failed') {
-      this.#open.delete(connection);
-      open.answer.resolve(message);
-      // Defer the `clientClosed` event until the current event-loop turn is over, because this method runs inside that
-      // turn.
-      queueMicrotask(() => this.#owner.core()?.post({ type: 'clientClosed', connection }));
-    }
-    return true;
-  }
-
-  /** Rejects all open requests and leadership transfers. Writes get the outcome `unknown`: they may still commit. */
-  closeAll(why: keyof typeof INTERRUPTIONS): void {
-    const { code, message } = INTERRUPTIONS[why];
-    this.#isStopped ||= why === 'stopping';
-    for (const { isWrite, answer } of this.#open.values()) {
-      answer.reject(new QuorateError(code, message, { outcome: isWrite ? 'unknown' : 'not-applied' }));
-    }
-    this.#open.clear();
-    for (const outcome of this.#transfers) outcome.reject(new QuorateError(code, message));
+  /** Rejects the open leadership transfers, because the consensus core has stopped. */
+  interrupt(reason: QuorateError): void {
+    if (reason.code === 'SHUTTING_DOWN') this.#stoppedBy = reason;
+    for (const outcome of this.#transfers) outcome.reject(reason);
   }
 }
 
@@ -291,18 +233,4 @@ const RECORD_TIMEOUT_MS = 10_000;
  * An empty linearizable read. Once it is answered, the node has applied every write that was acknowledged before the
  * read was sent.
  */
-const BARRIER = {
-  type: 'read',
-  id: 1,
-  level: 'linearizable',
-  minRevision: 0,
-  query: { type: 'get', keys: [] },
-} as const satisfies Partial<ClientMessage>;
-
-const HELLO: ClientMessage = {
-  type: 'hello',
-  protocolMin: CLIENT_PROTOCOL.min,
-  protocolMax: CLIENT_PROTOCOL.max,
-  client: 'http',
-  clusterId: null,
-};
+const BARRIER = { level: 'linearizable', minRevision: 0, query: { type: 'get', keys: [] } } as const;

@@ -6,13 +6,11 @@
  *
  * A leadership transfer does not count as a failover.
  */
+import type { KvClient } from '../../api/local-client.ts';
 import type { TxnOperation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Millis } from '../../raft/contract/types.ts';
-import type { ClientMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
-import { fromFailedMessage } from '../../wire/failures.ts';
 import { FAILOVERS_PREFIX } from '../../wire/keys/node-records.ts';
-import { encodeOperation } from '../../wire/operations/operation-codec.ts';
 import { allDated, datedKey } from '../contract/dated-records.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { LeaderLoss } from '../contract/leader-view.ts';
@@ -37,7 +35,7 @@ export interface FailoverNode {
   readonly log: Logger;
   machine(): Pick<StateMachine, 'isUnfinished' | 'query'> | undefined;
   refusesGrowth(): boolean;
-  submit(message: Extract<ClientMessage, { type: 'read' | 'write' }>): Promise<ServerMessage>;
+  readonly client: KvClient;
 }
 
 export class FailoverRecords {
@@ -69,9 +67,9 @@ export class FailoverRecords {
     electedAt: Millis,
     wallNow: () => number,
   ): Promise<void> {
-    const { clock } = this.#node;
-    await this.#submit({
-      type: 'read',
+    const { clock, client } = this.#node;
+    await client.read({
+      timeoutMs: TIMEOUT_MS,
       level: 'linearizable',
       minRevision: 0,
       query: { type: 'get', keys: [] },
@@ -80,19 +78,10 @@ export class FailoverRecords {
     const machine = this.#node.machine();
     if (machine === undefined || machine.isUnfinished || this.#node.refusesGrowth()) return;
     const facts = { ...change, noticedMs: lostAt - since, electedMs: electedAt - since, servedMs };
-    const operation = encodeOperation(recordFailover(wallNow() - servedMs, facts, machine));
-    await this.#submit({ type: 'write', session: 0n, sequence: 0, operation });
-  }
-
-  async #submit(message: Request): Promise<void> {
-    const answer = await this.#node.submit({ ...message, id: 1, timeoutMs: TIMEOUT_MS });
-    if (answer.type === 'failed') throw fromFailedMessage(answer);
+    const operation = recordFailover(wallNow() - servedMs, facts, machine);
+    await client.write({ operation, timeoutMs: TIMEOUT_MS });
   }
 }
-
-type Request =
-  | Omit<Extract<ClientMessage, { type: 'read' }>, 'id' | 'timeoutMs'>
-  | Omit<Extract<ClientMessage, { type: 'write' }>, 'id' | 'timeoutMs'>;
 
 /** Returns the transaction that stores a failover record and deletes the oldest ones. `date` is in ms since 1970. */
 export function recordFailover(

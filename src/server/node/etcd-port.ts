@@ -2,21 +2,23 @@
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { OpenConnection } from '../../api/connection.ts';
 import { EtcdAdapter, EtcdError, GRPC } from '../../etcd/index.ts';
 import type { Admit, EtcdCluster, EtcdNode, OpenAccount, Sender } from '../../etcd/index.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { BulkPauses } from '../clients/bulk-pauses.ts';
 import type { ClientMemory } from '../clients/client-memory.ts';
 import type { HostClock, NodeHost } from '../contract/host.ts';
-import type { ListenerHandlers, SenderOfCall } from '../contract/listening.ts';
+import type { SenderOfCall } from '../contract/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { notReady } from '../status/readiness.ts';
 import { actionsOf } from './etcd-actions.ts';
 
 export interface EtcdOwner {
-  /** Accepts an in-process connection, over which the etcd adapter talks to this node as a normal client. */
-  readonly accept: ListenerHandlers['onClient'];
+  readonly connect: OpenConnection;
+  /** Returns the current Raft term; 0 while the node does not serve. */
+  readonly term: () => number;
   readonly askedBy: (caller: ClientCaller, address: string) => HttpNode;
   readonly logIn: NodeHost['logIn'];
   readonly requestBytesMax: number;
@@ -38,6 +40,7 @@ export class EtcdPort implements EtcdNode {
   /** null until the first etcd client connects. */
   #adapter: EtcdAdapter | null = null;
   #isClosed = false;
+  #term = 0;
   /** The cached etcd ids of the cluster and of this member; null until the node has joined its cluster. */
   #identity: ReturnType<EtcdNode['identity']> | null = null;
 
@@ -68,7 +71,7 @@ export class EtcdPort implements EtcdNode {
       caller,
       address,
       follow,
-      connect: (local) => this.#owner.accept(local, caller, address),
+      connect: (adapter) => this.#owner.connect({ caller, address, protocol: 'etcd' }, adapter),
       actions: () => ({
         ...actionsOf(this.#owner.askedBy(caller, address)),
         logIn: (name, token) => this.#owner.logIn?.(name, token, address) ?? false,
@@ -96,6 +99,11 @@ export class EtcdPort implements EtcdNode {
     const identity = { clusterId: numberOf(clusterId ?? ''), memberId: memberNumber(clusterId, id) };
     if (clusterId !== null) this.#identity = identity;
     return identity;
+  }
+
+  term(): number {
+    this.#term = Math.max(this.#term, this.#owner.term());
+    return this.#term;
   }
 
   memberNumber(name: string): bigint {

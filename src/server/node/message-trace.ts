@@ -1,8 +1,8 @@
 /** Logs single messages, for `--log-level trace`. Contents such as keys and values are left out. */
+import type { NodeResponse } from '../../api/connection.ts';
 import { describeContent } from '../../raft/describe.ts';
 import type { Explain } from '../../raft/contract/explain.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
-import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 import type { PeerMessage } from '../../wire/messages/peer-protocol.ts';
 import type { ConnectionId, LoopEvent } from '../contract/loop-io.ts';
 
@@ -25,6 +25,6 @@ export function tracePeerMessage(
   trace({ about: 'message', peer, term }, `${direction}: ${describeContent(message.message)}`);
 }
 
-export function traceAnswer(trace: Explain, connection: ConnectionId, { type }: ServerMessage): void {
+export function traceAnswer(trace: Explain, connection: ConnectionId, { type }: NodeResponse): void {
   trace({ about: 'message' }, `sent to client ${connection}: ${type}`);
 }

@@ -7,13 +7,17 @@
  * another history than its cluster, it keeps its data and only tells its peers so (cluster/forks.ts). The node
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
-import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
+import type { OpenConnection } from '../../api/connection.ts';
+import { clientFrameBytesMax } from '../../wire/defaults.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
-import { QuorateError } from '../../wire/errors.ts';
+import type { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import { ClientMemory } from '../clients/client-memory.ts';
 import { ClientPort } from '../clients/client-port.ts';
+import { FrameIntake } from '../clients/frame-intake.ts';
+import { ReconnectDelays } from '../clients/reconnect-delays.ts';
+import { serveWebSocket } from '../clients/websocket-adapter.ts';
 import { AskedChanges } from '../cluster/asked-changes.ts';
 import type { MemberWish } from '../cluster/changes.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
@@ -22,11 +26,11 @@ import { Peers } from '../cluster/peers.ts';
 import { untakenBytesMax } from '../config/memory.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../contract/deferred.ts';
-import { asQuorateError } from '../contract/failures.ts';
+import { asQuorateError, interruption } from '../contract/failures.ts';
 import type { NodeDirectory, NodeHost } from '../contract/host.ts';
-import type { BoundListeners, ListenerHandlers, PortLimits } from '../contract/listening.ts';
+import { type BoundListeners, closePorts, hasLimits } from '../contract/listening.ts';
 import type { Logger } from '../contract/logger.ts';
-import type { ConnectionId, LoopEvent } from '../contract/loop-io.ts';
+import type { LoopEvent } from '../contract/loop-io.ts';
 import { RecentEvents } from '../events/recent-events.ts';
 import { HttpBodies } from '../http/bodies.ts';
 import { HttpRequests } from '../http/requests.ts';
@@ -51,6 +55,8 @@ export class RunningNode {
   readonly #stopped = new Deferred<void>();
   readonly #memory: ClientMemory;
   readonly #clients: ClientPort;
+  readonly #intake: FrameIntake;
+  readonly #reconnects = new ReconnectDelays();
   readonly #http: HttpRequests;
   readonly #etcd: EtcdPort;
   readonly #inits: InitRequests;
@@ -59,7 +65,6 @@ export class RunningNode {
   readonly #disk: DiskWatch;
   readonly #heap: HeapWatch | null;
   readonly #recentEvents: RecentEvents;
-  #nextConnection: ConnectionId = 1;
   #phase: NodeStatus['phase'] = 'starting';
   #isReady = false;
   #hasFailed = false;
@@ -78,7 +83,6 @@ export class RunningNode {
     this.#settings = settings;
     this.#recentEvents = new RecentEvents(log, host.clock, settings);
     this.#log = this.#recentEvents.log;
-    const nextId = (): ConnectionId => this.#nextConnection++;
     const { limits } = settings;
     this.#memory = new ClientMemory({
       bytesMax: untakenBytesMax(limits),
@@ -86,10 +90,12 @@ export class RunningNode {
       hasRoomAgain: () => this.core?.post({ type: 'answersTaken' }),
       weights: limits.callerWeights,
     });
+    const frameBytesMax = clientFrameBytesMax(limits.requestBytesMax);
+    this.#intake = new FrameIntake({ frameBytesMax }, host.clock, limits.callerWeights);
     this.#clients = new ClientPort({
       post: (event) => this.core?.post(event),
       limits: settings.limits,
-      nextId,
+      noteActive: (caller) => this.#intake.noteActive(caller),
       clock: host.clock,
       memory: this.#memory,
     });
@@ -101,7 +107,7 @@ export class RunningNode {
     this.#http = new HttpRequests(
       {
         core: () => this.core,
-        nextId,
+        connect: this.#connect,
         status: () => this.status(),
         condition: () => this.#condition,
         past: this.#recentEvents,
@@ -120,12 +126,13 @@ export class RunningNode {
       founding: () => this.#peers?.founding ?? null,
     });
     this.#etcd = new EtcdPort({
-      accept: (...client) => this.#accept(...client),
+      connect: this.#connect,
+      term: () => this.core?.loop.view.term ?? 0,
       askedBy: (...from) => this.#http.askedBy(...from),
       logIn: host.logIn,
       clock: host.clock,
-      isShared: () => this.#clients.isShared,
-      pauses: this.#clients.pauses,
+      isShared: () => this.#intake.isShared,
+      pauses: this.#intake.pauses,
       memory: this.#memory,
       isSecure: (settings.tls ?? null) !== null,
       requestBytesMax: limits.requestBytesMax,
@@ -137,7 +144,7 @@ export class RunningNode {
       log: this.#log,
       machine: () => this.core?.machine,
       refusesGrowth: () => this.status().refusesGrowth,
-      submit: (message) => this.#http.submit(message, 'node'),
+      client: this.#http.ownClient,
     });
     this.#disk = new DiskWatch({
       settings,
@@ -192,7 +199,8 @@ export class RunningNode {
    */
   async open(): Promise<void> {
     this.#listeners = await this.#host.bind(this.#settings, {
-      onClient: this.#accept,
+      onClient: (socket, caller, address) =>
+        serveWebSocket(socket, { caller, address, protocol: 'websocket' }, this.#connect, this.#intake),
       onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
       onHttp: (request, response, ...from) => {
         if (isForGateway(request)) this.#etcd.answer(request, response, ...from);
@@ -211,7 +219,7 @@ export class RunningNode {
       this.#descriptors?.stop();
       this.#disk.stop();
       this.#heap?.stop();
-      await closeAll(Object.values(this.#listeners));
+      await closePorts(this.#listeners);
       await this.#host.audit?.stop();
       throw error;
     }
@@ -229,10 +237,18 @@ export class RunningNode {
     return await this.#inits.init(options);
   }
 
-  readonly #accept: ListenerHandlers['onClient'] = (socket, caller, address) => {
-    if (this.core !== null) return this.#clients.accept(socket, caller, address);
-    this.#clients.turnAway(socket, this.#recovering, this.#waitingFor(), this.#host.clock.now());
+  /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
+  readonly #connect: OpenConnection = (client, adapter) => {
+    if (this.core !== null) return this.#clients.open(client, adapter);
+    throw this.#reconnects.rejection(this.#recovering, this.#waitingFor(), this.#host.clock.now());
   };
+
+  #disconnectAll(reason: QuorateError): void {
+    this.#intake.close();
+    this.#clients.closeAll(reason);
+    this.#http.interrupt(reason);
+    this.#changes.look();
+  }
 
   #watchDescriptors(port: BoundListeners['client']): void {
     const { openFilesMax, clock } = this.#host;
@@ -329,9 +345,7 @@ export class RunningNode {
   #interrupted(): void {
     if (this.#phase === 'stopping') this.#stopped.resolve();
     else this.#phase = 'starting';
-    this.#clients.closeAll();
-    this.#http.closeAll('behind');
-    this.#changes.look();
+    this.#disconnectAll(interruption('behind'));
   }
 
   #founded(directory: NodeDirectory, genesis: Genesis, peers: Peers): void {
@@ -346,7 +360,7 @@ export class RunningNode {
         members: (change) => peers.changed(change),
         voters: () => peers.members.voters,
         toPeer: (peer, message) => peers.send(peer, message),
-        toClient: (connection, message) => this.#toClient(connection, message),
+        toClient: (connection, message) => this.#clients.send(connection, message),
         answerMemory: this.#memory,
         closeClient: (connection) => this.#clients.close(connection),
         flush: () => this.#endOfTurn(),
@@ -364,12 +378,9 @@ export class RunningNode {
     this.#life.open();
   }
 
-  #toClient(connection: ConnectionId, message: ServerMessage): void {
-    if (!this.#http.answered(connection, message)) this.#clients.send(connection, message);
-  }
-
   #endOfTurn(): void {
     this.#peers?.flush();
+    this.#intake.turned();
     this.#clients.flush();
     this.#changes.look();
     const { core } = this;
@@ -460,12 +471,10 @@ export class RunningNode {
     this.#heap?.stop();
     this.#host.rules?.stop();
     this.#life?.halt();
-    this.#clients.closeAll();
-    this.#http.closeAll('stopping');
-    this.#changes.look();
+    this.#disconnectAll(interruption('stopping'));
     await this.#etcd.close();
     await this.#peers?.close();
-    if (this.#listeners !== null) await closeAll(Object.values(this.#listeners));
+    if (this.#listeners !== null) await closePorts(this.#listeners);
     // Wait for a start in progress to finish. Ignore its error, which is reported through `startNode` or `failed`.
     await this.#starting.catch(() => {});
     if (this.#phase === 'stopping' && !this.#hasFailed) await this.#life?.storeCommitIndex();
@@ -484,13 +493,4 @@ export class RunningNode {
     const told = (): void => this.#failed.resolve(error);
     this.#close().then(told, told);
   }
-}
-
-function hasLimits(port: Partial<PortLimits>): port is PortLimits {
-  return port.limitDescriptors !== undefined && port.stats !== undefined;
-}
-
-/** Closes all parts at the same time, so that their timeouts do not add up. */
-async function closeAll(parts: readonly { close(): Promise<void> }[]): Promise<void> {
-  await Promise.all(parts.map((part) => part.close()));
 }

@@ -1,9 +1,11 @@
-/** Encodes the changes of one revision for watches. They are encoded once, whatever the number of watches. */
+/** Turns the changes of one revision into watch events. They are built once, whatever the number of watches. */
+import type { NodeResponse } from '../../api/connection.ts';
 import type { Change, ChangePlace } from '../../kv/records/changes.ts';
 import { textBytes } from '../../kv/tables/key-text.ts';
 import type { Bytes, KvRecord, Revision } from '../../kv/contract/operation.ts';
 import { encodeWatchEvents } from '../../wire/messages/watch-events.ts';
 import type { WatchEvent } from '../../wire/messages/watch-events.ts';
+import type { Watch } from './watch.ts';
 
 /** The estimated encoded size of a watch event without its keys and values. */
 const EVENT_BYTES = 64;
@@ -13,13 +15,40 @@ const LIST_BYTES = 5;
 /** The most bytes of encoded events that `SharedParts` caches for reuse by other watches. */
 const KEPT_BYTES_MAX = 8 * 1024 * 1024;
 
-export interface BatchPart {
+interface PartHead {
   /** The position in history of the first change in this part. */
   readonly place: ChangePlace;
   readonly revision: Revision;
   /** More parts of this revision follow. */
   readonly more: boolean;
-  readonly events: Bytes;
+}
+
+export interface BatchPart extends PartHead {
+  readonly events: readonly WatchEvent[];
+  /** The estimated size of the events. */
+  readonly bytes: number;
+  /** Returns the events as WebSocket clients get them. They are encoded on the first call. */
+  encoded(): Bytes;
+}
+
+function partOf(
+  { place, revision, more }: PartHead,
+  events: readonly WatchEvent[],
+  bytes: number,
+): BatchPart {
+  let encoded: Bytes | null = null;
+  return { place, revision, more, events, bytes, encoded: () => (encoded ??= encodeWatchEvents(events)) };
+}
+
+/** Returns the message that carries a part to these watches, which share a connection. */
+export function messageOf(
+  part: BatchPart,
+  watches: readonly Watch[],
+): Extract<NodeResponse, { type: 'events' | 'changes' }> {
+  const { revision, more, events, bytes } = part;
+  const ids = watches.map(({ id }) => id);
+  if (watches[0]?.isLocal === true) return { type: 'changes', ids, revision, more, events, bytes };
+  return { type: 'events', ids, revision, more, events: part.encoded() };
 }
 
 /** The changes that were read from one revision. */
@@ -31,7 +60,7 @@ export interface Reading {
 }
 
 /**
- * Encodes the changes of a revision lazily, in parts of about `partBytes`. A part ends with the event that reaches that
+ * Converts the changes of a revision lazily, in parts of about `partBytes`. A part ends with the event that reaches that
  * size, so it may be larger.
  */
 export function* partsOf(
@@ -45,7 +74,7 @@ export function* partsOf(
   const revision = changes[0]?.revision ?? 0;
   for (const change of changes) {
     if (bytes >= partBytes) {
-      yield { place, revision, more: true, events: encodeWatchEvents(events) };
+      yield partOf({ place, revision, more: true }, events, bytes);
       events = [];
       bytes = LIST_BYTES;
       ({ place } = change);
@@ -55,7 +84,7 @@ export function* partsOf(
     const own = event.type === 'put' ? sizeOf(event.record) : event.key.length;
     bytes += EVENT_BYTES + own + sizeOf(event.previous);
   }
-  yield { place, revision, more: goesOn, events: encodeWatchEvents(events) };
+  yield partOf({ place, revision, more: goesOn }, events, bytes);
 }
 
 /**
@@ -80,11 +109,11 @@ export class SharedParts {
     const first = parts.next();
     if (first.done === true) return [];
     if (first.value.more) return followedBy(first.value, parts);
-    this.#keptBytes += first.value.events.length;
+    this.#keptBytes += first.value.bytes;
     if (this.#keptBytes > KEPT_BYTES_MAX) {
       this.#with.clear();
       this.#without.clear();
-      this.#keptBytes = first.value.events.length;
+      this.#keptBytes = first.value.bytes;
     }
     known.set(name, [first.value]);
     return [first.value];

@@ -27,6 +27,8 @@ export interface Topic {
 export interface Watch {
   readonly connection: ConnectionId;
   readonly caller: Caller;
+  /** True if the watch's adapter takes events as objects. A WebSocket client gets them encoded. */
+  readonly isLocal: boolean;
   readonly id: RequestId;
   readonly topic: Topic;
   /** The size in bytes of the range's start and end keys, as the client sent them. */

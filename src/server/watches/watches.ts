@@ -22,7 +22,7 @@ import type { Sender } from '../contract/requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { Refusal } from '../authorization/request-checks.ts';
 import { TurnBytes } from '../reads/turn-bytes.ts';
-import { type BatchPart, type Reading, SharedParts } from './batches.ts';
+import { type BatchPart, type Reading, messageOf, SharedParts } from './batches.ts';
 import * as costs from './costs.ts';
 import { isOneKey } from './range-index.ts';
 import { compacted, refusalOf, type WatchMessage } from './refusals.ts';
@@ -134,8 +134,13 @@ export class Watches {
    * Opens a watch, or sends the client a refusal. `leaderless` is the error message if the cluster is known to have no
    * leader. Called between event-loop turns.
    */
-  open(sender: Sender, message: WatchMessage, leaderless: string | null, now: Millis): void {
-    const { connection, caller } = sender;
+  open(
+    sender: Sender & { readonly isLocal?: boolean },
+    message: WatchMessage,
+    leaderless: string | null,
+    now: Millis,
+  ): void {
+    const { connection, caller, isLocal = false } = sender;
     const { id, from, progressMs, creditBytes: credit } = message;
     const { changes, revision } = this.#machine;
     const others = this.#table.countOf(connection);
@@ -147,8 +152,8 @@ export class Watches {
     const topic = this.#topics.enter(message.range, message.filter, message.previous);
     const at = from > revision ? null : changes.placeOf(from);
     const rangeBytes = rangeBytesOf(message.range);
-    const place = { at, held: null, isAsked: false, toldAt: now };
-    const watch: Watch = { connection, caller, id, topic, rangeBytes, from, progressMs, credit, ...place };
+    const state = { isLocal, at, held: null, isAsked: false, toldAt: now };
+    const watch: Watch = { connection, caller, id, topic, rangeBytes, from, progressMs, credit, ...state };
     this.#table.add(watch);
     this.#memory.add(sender, message.range);
     this.#ports.toClient(connection, { type: 'progress', id, revision: from - 1 });
@@ -355,7 +360,8 @@ export class Watches {
           else this.#leaveBehind(watch, part.place);
         }
         count += told.length;
-        if (told.length > 0) cost += this.#send(connection, told, part, this.#now);
+        if (told.length === 0) continue;
+        cost += costs.COST_PER_MESSAGE + this.#send(connection, told, part, this.#now) / costs.BYTES_PER_LOOK;
       }
       if (count === 0) break;
     }
@@ -372,18 +378,18 @@ export class Watches {
     this.#place(watch);
   }
 
-  /** Sends one message for several watches of a connection. Returns the work done, in the units of `COST_PER_TURN`. */
+  /** Sends one message for several watches of a connection. Returns the size of its events in bytes. */
   #send(connection: ConnectionId, watches: readonly Watch[], part: BatchPart, now: Millis): number {
-    const { revision, events, more } = part;
+    const message = messageOf(part, watches);
+    const bytes = message.type === 'events' ? message.events.length : message.bytes;
     for (const watch of watches) {
-      watch.credit -= events.length;
+      watch.credit -= bytes;
       watch.toldAt = now;
     }
-    this.#ports.answerMemory.willSend(events.length);
-    this.#turnBytes.sent(connection, costs.BYTES_PER_MESSAGE + events.length);
-    const ids = watches.map(({ id }) => id);
-    this.#ports.toClient(connection, { type: 'events', ids, revision, more, events });
-    return costs.COST_PER_MESSAGE + events.length / costs.BYTES_PER_LOOK;
+    this.#ports.answerMemory.willSend(bytes);
+    this.#turnBytes.sent(connection, costs.BYTES_PER_MESSAGE + bytes);
+    this.#ports.toClient(connection, message);
+    return bytes;
   }
 
   #serveBehind(now: Millis): void {
@@ -448,8 +454,7 @@ export class Watches {
     for (const reading of readings) {
       for (const part of shared.of(reading, watch.topic.previous, this.#limits.pageBytesMax)) {
         if (!mayHear() || bytes >= costs.BYTES_PER_PIECE) return { bytes, next: part.place };
-        this.#send(watch.connection, [watch], part, now);
-        bytes += part.events.length;
+        bytes += this.#send(watch.connection, [watch], part, now);
       }
     }
     return { bytes, next: null };

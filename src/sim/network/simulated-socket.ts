@@ -66,7 +66,7 @@ export class SimulatedSocket implements DialledSocket {
   }
 
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): void;
-  on(event: 'connected' | 'open' | 'close' | 'buffered', listener: () => void): void;
+  on(event: 'connected' | 'open' | 'close', listener: () => void): void;
   on(event: 'unfinished', listener: (bytes: number) => void): void;
   on(event: 'error', listener: (error: Error) => void): void;
   on(

@@ -4,8 +4,6 @@
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 
 export interface FrameSocket {
-  /** True if both ends of the connection are in this process. */
-  readonly isLocal?: true;
   /** The bytes that were passed to `send` and have not been sent yet. */
   readonly bufferedAmount: number;
   /** Sends a binary frame. The callback `sent` is called when the bytes were sent or the connection has failed. */
@@ -19,11 +17,8 @@ export interface FrameSocket {
   on(event: 'message', listener: (data: unknown, isBinary: boolean) => void): unknown;
   /** `unfinished` reports how many bytes a partly received message occupies, and 0 once the message is complete. */
   on(event: 'unfinished', listener: (bytes: number) => void): unknown;
-  /**
-   * `close` is emitted once for every connection. `buffered` is emitted when `bufferedAmount` changes without a call to
-   * `send`; only in-process connections emit it.
-   */
-  on(event: 'close' | 'buffered', listener: () => void): unknown;
+  /** `close` is emitted once for every connection. */
+  on(event: 'close', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
 }
 
@@ -35,7 +30,7 @@ export interface DialledSocket extends FrameSocket {
    * `connected` is emitted when the TCP connection is established, and again after the TLS handshake. A simulated
    * network does not emit it.
    */
-  on(event: 'connected' | 'open' | 'close' | 'buffered', listener: () => void): unknown;
+  on(event: 'connected' | 'open' | 'close', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   /** Emitted when the server answers the WebSocket upgrade with a plain HTTP response. */
   on(

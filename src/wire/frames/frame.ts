@@ -36,21 +36,6 @@ export function packFrame<T>(messages: readonly T[], shape: Shape<T>): Uint8Arra
   return frame;
 }
 
-/** Combines frames that have one message each into one frame. */
-export function joinFrames(frames: readonly Uint8Array[]): Uint8Array {
-  const headerBytes = 5;
-  const joined = allocate(frames.reduce((bytes, { length }) => bytes + length - 1, headerBytes));
-  joined[0] = 0xdd;
-  new DataView(joined.buffer, joined.byteOffset).setUint32(1, frames.length);
-  let at = headerBytes;
-  for (const frame of frames) {
-    // The header of a list with one item is one byte.
-    joined.set(frame.subarray(1), at);
-    at += frame.length - 1;
-  }
-  return joined;
-}
-
 /**
  * Decodes all messages of a frame. One invalid message fails the whole frame, because the sender must be faulty or
  * hostile.

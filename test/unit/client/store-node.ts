@@ -25,7 +25,9 @@ export class StoreNode implements AsyncDisposable {
     machine: this.#machine,
     ports: {
       answerMemory: NEVER_FULL,
-      toClient: (connection, message) => this.node.conversations[connection]?.say(message),
+      toClient: (connection, message) => {
+        if (message.type !== 'changes') this.node.conversations[connection]?.say(message);
+      },
     },
     limits: DEFAULT_LIMITS,
   });

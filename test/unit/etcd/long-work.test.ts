@@ -12,6 +12,7 @@ import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
 import { BulkPauses } from '../../../src/server/clients/bulk-pauses.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
+import { clientPort } from '../../support/client-port.ts';
 
 const small = Array.from({ length: 5_000 }, (_, at) => ({ key: Buffer.from(`k${at}`), version: at }));
 const large = { key: Buffer.from('large'), value: Buffer.alloc(1024 * 1024, 1) };
@@ -43,10 +44,10 @@ function compare(one: { version: number }, other: { version: number }): number {
 
 test('a long list is sorted in steps, and equal items keep their order', async () => {
   let steps = 0;
-  const link = new NodeLink(
-    () => {},
-    async () => void (steps += 1),
-  );
+  const link = new NodeLink({
+    connect: (adapter) => clientPort().open({ caller: 'node', protocol: 'etcd' }, adapter),
+    turn: async () => void (steps += 1),
+  });
   expect(await sortedInSteps(small, compare, { link })).toEqual(small.toSorted(compare));
   expect(steps).toBeGreaterThan(20);
 });

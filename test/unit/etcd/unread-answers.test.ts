@@ -2,77 +2,56 @@ import { Writable } from 'node:stream';
 
 import { expect, test, vi } from 'vitest';
 
-import { type LocalSocket, PENDING_BYTES } from '../../../src/etcd/link/local-socket.ts';
-import { NodeLink } from '../../../src/etcd/link/node-link.ts';
-import { ClientPort } from '../../../src/server/clients/client-port.ts';
+import { NodeLink, PENDING_BYTES } from '../../../src/etcd/link/node-link.ts';
+import type { ClientPort } from '../../../src/server/clients/client-port.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import { clientMemory } from '../../support/client-memory.ts';
-import { stoppedClock } from '../../support/stopped-clock.ts';
+import { clientPort } from '../../support/client-port.ts';
 
 const MIB = 1024 * 1024;
-const WRITE = { type: 'write', timeoutMs: 5_000, session: 0n, sequence: 0 } as const;
 
 /** An etcd client of a node in which clients may use this much memory. */
 function clientWithin(bytesMax: number): {
-  readonly socket: LocalSocket;
+  readonly link: NodeLink;
   readonly port: ClientPort;
-  /** The number of frames that have reached the adapter. */
-  readonly frames: () => number;
+  /** The number of deliveries that have reached the adapter. */
+  readonly deliveries: () => number;
   readonly events: readonly LoopEvent[];
   readonly terminated: () => boolean;
 } {
   const events: LoopEvent[] = [];
-  const port = new ClientPort({
-    post: (event) => events.push(event),
-    limits: DEFAULT_LIMITS,
-    nextId: () => 1,
-    clock: stoppedClock(),
-    memory: clientMemory(bytesMax),
-  });
-  const { socket } = new NodeLink(
-    () => {},
-    async () => {},
-  );
-  const sent = vi.spyOn(socket, 'send');
+  const port = clientPort({ post: (event) => events.push(event), memory: clientMemory(bytesMax) });
   let isTerminated = false;
-  socket.once('terminated', () => {
-    isTerminated = true;
+  const link = new NodeLink({
+    connect: (adapter) => port.open({ caller: 'address:10.0.0.1', protocol: 'etcd' }, adapter),
+    turn: async () => {},
+    onTerminate: () => {
+      isTerminated = true;
+    },
   });
-  port.accept(socket, 'address:10.0.0.1');
-  return { socket, port, frames: () => sent.mock.calls.length, events, terminated: () => isTerminated };
+  const sent = vi.spyOn(link, 'deliver');
+  return { link, port, deliveries: () => sent.mock.calls.length, events, terminated: () => isTerminated };
 }
 
 test('a client is marked as slow while it has too many unread answers, and no longer once it has read them', () => {
-  const { socket, events } = clientWithin(64 * MIB);
-  const taken = socket.hold(2 * MIB);
+  const { link, events } = clientWithin(64 * MIB);
+  const taken = link.hold(2 * MIB);
   expect(events.at(-1)).toMatchObject({ type: 'clientSlow', isSlow: true });
   taken();
   expect(events.at(-1)).toMatchObject({ type: 'clientSlow', isSlow: false });
 });
 
-test('incomplete requests and waiting frames of a client count together towards its memory limit', () => {
-  const { socket, terminated } = clientWithin(16 * MIB);
-  socket.request()(7 * MIB);
-  const frame = encodeClientMessages([{ ...WRITE, id: 1, operation: new Uint8Array(MIB) }]);
-  for (let count = 0; count < 2; count += 1) socket.deliver(frame);
-  expect(terminated()).toBe(false);
-  for (let count = 0; count < 2; count += 1) socket.deliver(frame);
-  expect(terminated()).toBe(true);
-});
-
 test('a client whose unread answers use too much memory is disconnected', () => {
-  const { socket, terminated } = clientWithin(8 * MIB);
-  for (let count = 0; count < 8; count += 1) socket.hold(MIB);
+  const { link, terminated } = clientWithin(8 * MIB);
+  for (let count = 0; count < 8; count += 1) link.hold(MIB);
   expect(terminated()).toBe(false);
-  socket.hold(MIB);
+  link.hold(MIB);
   expect(terminated()).toBe(true);
 });
 
 test('a client whose incomplete requests use too much memory is disconnected', () => {
-  const { socket, terminated } = clientWithin(8 * MIB);
-  const requests = [socket.request(), socket.request()];
+  const { link, terminated } = clientWithin(8 * MIB);
+  const requests = [link.meter(), link.meter()];
   for (const received of requests) received(2 * MIB);
   expect(terminated()).toBe(false);
   requests[0]?.(3 * MIB);
@@ -80,17 +59,17 @@ test('a client whose incomplete requests use too much memory is disconnected', (
 });
 
 test('a message that was held back for a slow client is sent once when the client has caught up', () => {
-  const { socket, port, frames } = clientWithin(64 * MIB);
-  const taken = socket.hold(2 * MIB);
+  const { link, port, deliveries } = clientWithin(64 * MIB);
+  const taken = link.hold(2 * MIB);
   port.send(1, { type: 'progress', id: 1, revision: 7 });
   port.flush();
-  expect(frames()).toBe(0);
+  expect(deliveries()).toBe(0);
   taken();
-  expect(frames()).toBe(1);
+  expect(deliveries()).toBe(1);
 });
 
 test('the parts of a long answer are written one at a time, and later answers wait behind them', async () => {
-  const { socket } = clientWithin(64 * MIB);
+  const { link } = clientWithin(64 * MIB);
   const seen: string[] = [];
   const stream = new Writable({
     write(chunk, _encoding, done) {
@@ -98,17 +77,17 @@ test('the parts of a long answer are written one at a time, and later answers wa
       setImmediate(done);
     },
   });
-  const long = socket.writeTo(stream, [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')]);
-  const short = socket.writeTo(stream, [Buffer.from('d')]);
-  expect(socket.bufferedAmount).toBe(4 * (1 + PENDING_BYTES));
+  const long = link.writeTo(stream, [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')]);
+  const short = link.writeTo(stream, [Buffer.from('d')]);
+  expect(link.unsentBytes).toBe(4 * (1 + PENDING_BYTES));
   await Promise.all([long, short]);
   expect(seen).toEqual(['a', 'b', 'c', 'd'].map((each) => `${each} with 1 waiting`));
-  expect(socket.bufferedAmount).toBe(0);
+  expect(link.unsentBytes).toBe(0);
 });
 
 test('an answer to a stream that has ended is dropped', async () => {
-  const { socket } = clientWithin(64 * MIB);
+  const { link } = clientWithin(64 * MIB);
   const stream = new Writable({ write: () => {} }).end('never taken');
-  await socket.writeTo(stream, [Buffer.from('late')]);
-  expect([stream.errored, socket.bufferedAmount]).toEqual([null, 0]);
+  await link.writeTo(stream, [Buffer.from('late')]);
+  expect([stream.errored, link.unsentBytes]).toEqual([null, 0]);
 });

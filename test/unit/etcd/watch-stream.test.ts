@@ -7,6 +7,7 @@ import type { Call } from '../../../src/etcd/contract/call.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { WatchRequest } from '../../../src/etcd/schema/watch.ts';
 import { Deferred } from '../../../src/server/contract/deferred.ts';
+import { clientPort } from '../../support/client-port.ts';
 
 async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
   for (let count = 0; count < 20; count += 1)
@@ -16,16 +17,14 @@ async function* requestAndFailure(): AsyncGenerator<WatchRequest> {
 
 test('a watch request that is still pending when its stream ends creates no watch', async () => {
   const answered = new Deferred<void>();
-  const link = new NodeLink(
-    () => {},
-    async () => {},
-  );
+  const link = new NodeLink({
+    connect: (adapter) => clientPort().open({ caller: 'node', protocol: 'etcd' }, adapter),
+    turn: async () => {},
+  });
   // The node answers the reads of the current revision only after the stream has ended.
   link.read = async () => {
     await answered.promise;
     return {
-      type: 'answer',
-      id: 1,
       revision: 1,
       term: 1,
       level: 'linearizable',
@@ -44,7 +43,13 @@ function unused(): never {
 }
 
 function callOver(link: NodeLink): Call {
-  const node = { identity: unused, cluster: unused, memberNumber: unused, needsCredentials: false };
+  const node = {
+    identity: unused,
+    cluster: unused,
+    term: unused,
+    memberNumber: unused,
+    needsCredentials: false,
+  };
   return {
     link,
     node,

@@ -1,6 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { ClientPort } from '../../../src/server/clients/client-port.ts';
+import type { Caller } from '../../../src/kv/contract/caller.ts';
+import { FrameIntake } from '../../../src/server/clients/frame-intake.ts';
+import { ReconnectDelays } from '../../../src/server/clients/reconnect-delays.ts';
+import { serveWebSocket } from '../../../src/server/clients/websocket-adapter.ts';
+import { interruption } from '../../../src/server/contract/failures.ts';
 import type { FrameSocket } from '../../../src/transport/index.ts';
 import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messages/client-codec.ts';
 import type { ClientMessage, ReceivedMessage } from '../../../src/wire/messages/client-protocol.ts';
@@ -8,13 +13,27 @@ import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientMemory } from '../../support/client-memory.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 
+const MIB = 1024 * 1024;
+
+/** A port with the adapter for WebSockets. */
+class WebSocketPort extends ClientPort {
+  readonly #intake: FrameIntake;
+
+  constructor(parts: ConstructorParameters<typeof ClientPort>[0]) {
+    super(parts);
+    this.#intake = new FrameIntake({ frameBytesMax: 2 * MIB }, parts.clock);
+  }
+
+  accept(socket: FrameSocket, caller: Caller): void {
+    serveWebSocket(socket, { caller, protocol: 'websocket' }, (...ends) => this.open(...ends), this.#intake);
+  }
+}
+
 /** A port that ignores the messages of clients. */
-function portAlone(): ClientPort {
-  let last = 0;
-  return new ClientPort({
+function portAlone(): WebSocketPort {
+  return new WebSocketPort({
     post: () => {},
     limits: DEFAULT_LIMITS,
-    nextId: () => ++last,
     clock: stoppedClock(endOfTurn),
     memory: clientMemory(),
   });
@@ -85,10 +104,9 @@ function endOfTurn(): never {
 
 test('a small waiting request does not keep its large frame in memory, and a large request is not copied', () => {
   const heard: ReceivedMessage[] = [];
-  const port = new ClientPort({
+  const port = new WebSocketPort({
     post: (event) => event.type === 'clientMessages' && heard.push(...event.messages),
     limits: DEFAULT_LIMITS,
-    nextId: () => 1,
     clock: stoppedClock(endOfTurn),
     memory: clientMemory(),
   });
@@ -185,10 +203,9 @@ test('of many clients that do not read, those that stopped reading first are dis
 
 test('the port tells the loop when a client stops reading, and when it has caught up', () => {
   const told: boolean[] = [];
-  const port = new ClientPort({
+  const port = new WebSocketPort({
     post: (event) => event.type === 'clientSlow' && told.push(event.isSlow),
     limits: DEFAULT_LIMITS,
-    nextId: () => 1,
     clock: stoppedClock(endOfTurn),
     memory: clientMemory(),
   });
@@ -204,10 +221,14 @@ test('the port tells the loop when a client stops reading, and when it has caugh
 });
 
 test('clients that connect before the node is ready get staggered retry-after times', () => {
-  const port = portAlone();
+  const delays = new ReconnectDelays();
+  const intake = new FrameIntake({ frameBytesMax: MIB }, stoppedClock());
   const toldMs = (now: number): unknown => {
     const socket = new FullSocket();
-    port.turnAway(socket, null, 'opening the data directory', now);
+    const connect = (): never => {
+      throw delays.rejection(null, 'opening the data directory', now);
+    };
+    serveWebSocket(socket, { caller: 'token:ci', protocol: 'websocket' }, connect, intake);
     const told = decodeServerFrame(socket.frames[0] ?? new Uint8Array(), { frameBytesMax: 1_000 });
     return told.ok && told.value[0]?.type === 'failed' ? told.value[0].details.retryAfterMs : told;
   };
@@ -220,10 +241,9 @@ test('clients that connect before the node is ready get staggered retry-after ti
 /** A port with its deferred work, and groups of new clients that each receive a message. */
 class Crowds {
   readonly turns = new Set<() => void>();
-  readonly port = new ClientPort({
+  readonly port = new WebSocketPort({
     post: () => {},
     limits: DEFAULT_LIMITS,
-    nextId: () => ++this.last,
     clock: stoppedClock((task) => {
       this.turns.add(task);
       return () => this.turns.delete(task);
@@ -236,6 +256,7 @@ class Crowds {
     return Array.from({ length: count }, () => {
       const socket = new FullSocket();
       this.port.accept(socket, 'token:ci');
+      this.last += 1;
       this.port.send(this.last, { type: 'goodbye' });
       return socket;
     });
@@ -272,7 +293,7 @@ test('a port that closed all connections in the middle of a broadcast still serv
   const crowds = new Crowds();
   const before = crowds.told(250);
   crowds.port.flush();
-  crowds.port.closeAll();
+  crowds.port.closeAll(interruption('behind'));
   for (const socket of before) socket.emit('close');
   const after = crowds.told(250);
   crowds.port.flush();
@@ -301,4 +322,22 @@ test('an answer that cannot be encoded fails its request, and the other answers 
       ],
     },
   ]);
+});
+
+test('incomplete requests and waiting frames of a client count together towards its memory limit', () => {
+  const port = new WebSocketPort({
+    post: () => {},
+    limits: DEFAULT_LIMITS,
+    clock: stoppedClock(() => () => {}),
+    memory: clientMemory(16 * MIB),
+  });
+  const socket = new StuckSocket();
+  port.accept(socket, 'token:ci');
+  socket.emit('unfinished', 7 * MIB);
+  const write = { type: 'write', id: 1, timeoutMs: 5_000, session: 0n, sequence: 0 } as const;
+  const frame = encodeClientMessages([{ ...write, operation: new Uint8Array(MIB) }]);
+  for (let count = 0; count < 2; count += 1) socket.emit('message', frame, true);
+  expect(socket.isOpen).toBe(true);
+  for (let count = 0; count < 2; count += 1) socket.emit('message', frame, true);
+  expect(socket.isOpen).toBe(false);
 });

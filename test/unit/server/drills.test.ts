@@ -4,11 +4,9 @@ import { BETWEEN_DRILLS_MS, type DrilledNode, Drills } from '../../../src/server
 import { drillRefusal } from '../../../src/server/drills/preconditions.ts';
 import { ALL_DRILLS, DRILLS_KEPT } from '../../../src/server/drills/records.ts';
 import { asMemberId } from '../../../src/wire/names/member-id.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { levelOf } from '../../../src/wire/messages/read-level.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
 import type { Faults } from '../../../src/server/contract/faults.ts';
+import { machineClient } from '../../support/machine-client.ts';
 
 type Status = Parameters<typeof drillRefusal>[0];
 
@@ -99,19 +97,12 @@ class Leader {
         raft: { status: () => ({ peers: ['n2', 'n3'].map((id) => follower(id, { contactAt: this.now })) }) },
         machine: this.store.machine,
       }),
-      submit: async (message) => {
-        const { id } = message;
-        const { machine } = this.store;
-        if (message.type === 'read') {
-          const result = machine.query(message.query, PAGE);
-          const answer = { type: 'answer', id, term: 7, revision: machine.revision, ageMs: 0 } as const;
-          const told = { ...answer, level: levelOf(message.level), result };
-          return told;
-        }
-        const operation = decodeOperation(message.operation, DEFAULT_LIMITS);
-        if (!operation.ok) throw new Error(operation.message);
-        return { type: 'written', id, term: 7, reply: this.store.reply(operation.value) };
-      },
+      client: machineClient({
+        term: 7,
+        revision: () => this.store.machine.revision,
+        query: (query) => this.store.machine.query(query, PAGE),
+        apply: (operation) => this.store.reply(operation),
+      }),
     });
   }
 

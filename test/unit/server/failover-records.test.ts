@@ -2,11 +2,9 @@ import { expect, test } from 'vitest';
 import type { LeaderLoss } from '../../../src/server/contract/leader-view.ts';
 import { allDated } from '../../../src/server/contract/dated-records.ts';
 import { FAILOVERS_KEPT, FailoverRecords } from '../../../src/server/leader/failover-records.ts';
-import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { FAILOVERS_PREFIX } from '../../../src/wire/keys/node-records.ts';
-import { decodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { PAGE, Store, text } from '../kv/store.ts';
+import { machineClient } from '../../support/machine-client.ts';
 
 const LOSS: LeaderLoss = { from: 'n1', fromTerm: 7, to: 'n2', term: 8, lostAt: 5_600 };
 
@@ -36,20 +34,19 @@ class NewLeader {
       log: { error: say, warn: say, info: say, debug: say },
       machine: () => this.store.machine,
       refusesGrowth: () => this.refusesGrowth,
-      submit: (message) => {
-        const { id } = message;
-        if (this.isLost) return Promise.reject(new Error('the leader is lost'));
-        if (message.type === 'read') {
+      client: machineClient({
+        term: 8,
+        revision: () => this.store.machine.revision,
+        query: () => {
+          if (this.isLost) throw new Error('the leader is lost');
           this.now += 20;
-          const answer: Partial<ServerMessage> = { type: 'answer', id, term: 8 };
-          // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
-          return Promise.resolve(answer as ServerMessage);
-        }
-        this.writes += 1;
-        const operation = decodeOperation(message.operation, DEFAULT_LIMITS);
-        if (!operation.ok) throw new Error(operation.message);
-        return Promise.resolve({ type: 'written', id, term: 8, reply: this.store.reply(operation.value) });
-      },
+          return { type: 'get', records: [] };
+        },
+        apply: (operation) => {
+          this.writes += 1;
+          return this.store.reply(operation);
+        },
+      }),
     });
     records.elected(loss, heardAt);
     expect(this.#tasks, 'nothing is requested within the turn').toHaveLength(1);

@@ -8,13 +8,12 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import { Drills } from '../../../src/server/drills/drills.ts';
 import { serveHttp } from '../../../src/server/http/routes.ts';
 import { ownRequest } from '../../../src/server/writes/write-batches.ts';
-import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { decodeOperation, encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { levelOf } from '../../../src/wire/messages/read-level.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 import type { HttpNode } from '../../../src/server/http/http-node.ts';
+import { machineClient } from '../../support/machine-client.ts';
 
 const machine = createStateMachine();
 const PAGE = { pageRecordsMax: 2, pageBytesMax: 1_000 };
@@ -30,30 +29,30 @@ const node: HttpNode = {
   audit: () => {},
   metrics: () => '',
   status: unasked,
-  drills: new Drills({ faults: undefined, status: unasked, core: unasked, submit: unasked }),
+  drills: new Drills({
+    faults: undefined,
+    status: unasked,
+    core: unasked,
+    client: { read: unasked, write: unasked },
+  }),
   recentPast: unasked,
   init: unasked,
   catchUp: unasked,
   changeMembers: unasked,
-  submit: (message) => {
-    const { id } = message;
-    if (message.type === 'read') {
-      const facts = { term: 1, revision: machine.revision, level: levelOf(message.level), ageMs: 0 };
-      const answer: ServerMessage = {
-        type: 'answer',
-        id,
-        ...facts,
-        result: machine.query(message.query, PAGE),
-      };
-      return Promise.resolve(answer);
-    }
-    const decoded = decodeOperation(message.operation, DEFAULT_LIMITS);
-    if (!decoded.ok) throw new Error(decoded.message);
-    const { requests } = decodeEnvelope(encodeEnvelope(0, [ownRequest(decoded.value)]));
-    const [reply] = machine.apply(machine.appliedIndex + 1, 0, requests);
-    if (reply === undefined) throw new Error('one request, one reply');
-    return Promise.resolve({ type: 'written', id, term: 1, reply });
-  },
+  client: () =>
+    machineClient({
+      term: 1,
+      revision: () => machine.revision,
+      query: (query) => machine.query(query, PAGE),
+      apply: (operation) => {
+        const decoded = decodeOperation(encodeOperation(operation), DEFAULT_LIMITS);
+        if (!decoded.ok) throw new Error(decoded.message);
+        const { requests } = decodeEnvelope(encodeEnvelope(0, [ownRequest(decoded.value)]));
+        const [reply] = machine.apply(machine.appliedIndex + 1, 0, requests);
+        if (reply === undefined) throw new Error('one request, one reply');
+        return reply;
+      },
+    }),
   transfer: unasked,
   takeSnapshot: unasked,
   caller: 'token:ci',
@@ -152,20 +151,12 @@ test('keys can contain any bytes, and a missing lease causes a specific error', 
 });
 
 test('a write with a stale fencing token is answered as a failed condition', async () => {
-  const { limits } = node;
-  const operation = encodeOperation({
+  const operation = {
     type: 'fenceSet',
     prefix: Buffer.from('f/'),
     line: Buffer.from('~lock/f#'),
-  });
-  const write = {
-    type: 'write',
-    id: 1,
-    timeoutMs: limits.requestBytesMax,
-    session: 0n,
-    sequence: 0,
   } as const;
-  await node.submit({ ...write, operation }, new EventEmitter());
+  await node.client(new EventEmitter()).write({ operation, timeoutMs: 1_000 });
   for (const method of ['PUT', 'DELETE']) {
     const refused = await call(method, 'f/a', method === 'PUT' ? 'x' : undefined);
     expect(refused.status).toBe(412);

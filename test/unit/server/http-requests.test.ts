@@ -6,38 +6,29 @@ import { HttpRequests } from '../../../src/server/http/requests.ts';
 import type { LoopEvent } from '../../../src/server/contract/loop-io.ts';
 import { Meters } from '../../../src/server/metrics/meters.ts';
 import type { NodeStatus } from '../../../src/server/status/node-status.ts';
-import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
-import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { httpBodies } from '../../support/http-bodies.ts';
 import { put } from '../kv/store.ts';
+import { interruption } from '../../../src/server/contract/failures.ts';
+import { clientPort } from '../../support/client-port.ts';
 
-const READ: Extract<ClientMessage, { type: 'read' }> = {
-  type: 'read',
-  id: 1,
+const READ = {
   level: 'linearizable',
   minRevision: 0,
   timeoutMs: 1_000,
   query: { type: 'get', keys: [] },
-};
-const WRITE: Extract<ClientMessage, { type: 'write' }> = {
-  type: 'write',
-  id: 1,
-  session: 0n,
-  sequence: 0,
-  timeoutMs: 1_000,
-  operation: encodeOperation(put('a', '1')),
-};
+} as const;
+const WRITE = { timeoutMs: 1_000, operation: put('a', '1') };
 
 /** The routes of a node whose loop never answers. `post` receives the messages. */
 function requests(
   phase: NodeStatus['phase'],
   post: (event: LoopEvent) => void = () => {},
   rules?: AccessRules,
-): HttpRequests {
-  let connection = 0;
+): { readonly http: HttpRequests; readonly closeAll: (why: 'behind' | 'stopping') => void } {
+  const port = clientPort({ post });
   const status = { phase, waitingFor: 'opening the log' };
-  return new HttpRequests(
+  const http = new HttpRequests(
     {
       core: () => ({
         post,
@@ -50,7 +41,7 @@ function requests(
       rules: rules && { rules },
       init: () => expect.unreachable(),
       changeMembers: () => Promise.resolve(false),
-      nextId: () => (connection += 1),
+      connect: (client, adapter) => port.open(client, adapter),
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the code under test uses nothing else
       status: () => status as NodeStatus,
       condition: () => status,
@@ -63,6 +54,11 @@ function requests(
     DEFAULT_LIMITS,
     httpBodies(),
   );
+  const closeAll = (why: 'behind' | 'stopping'): void => {
+    port.closeAll(interruption(why));
+    http.interrupt(interruption(why));
+  };
+  return { http, closeAll };
 }
 
 test.each([
@@ -71,11 +67,11 @@ test.each([
 ] as const)(
   'open HTTP requests that are aborted because the node is %s fail with the retryable code %s',
   async (why, code, words) => {
-    const http = requests('serving');
-    const answers = [http.submit(READ, 'token:ci'), http.submit(WRITE, 'token:ci')].map((each) =>
+    const { http, closeAll } = requests('serving');
+    const answers = [http.ownClient.read(READ), http.ownClient.write(WRITE)].map((each) =>
       each.catch((error: unknown) => error),
     );
-    http.closeAll(why);
+    closeAll(why);
     expect(await Promise.all(answers)).toMatchObject([
       { code, retryable: true, outcome: 'not-applied', message: expect.stringContaining(words) },
       { code, retryable: true, outcome: 'unknown', message: expect.stringContaining(words) },
@@ -84,11 +80,11 @@ test.each([
 );
 
 test('requests to a stopped node are answered at once', async () => {
-  const http = requests('stopping');
-  http.closeAll('behind');
-  const open = http.submit(READ, 'token:ci').catch((error: unknown) => error);
-  http.closeAll('stopping');
-  await expect(http.submit(WRITE, 'token:ci')).rejects.toMatchObject({
+  const { http, closeAll } = requests('stopping');
+  closeAll('behind');
+  const open = http.ownClient.read(READ).catch((error: unknown) => error);
+  closeAll('stopping');
+  await expect(http.ownClient.write(WRITE)).rejects.toMatchObject({
     code: 'SHUTTING_DOWN',
     outcome: 'not-applied',
   });
@@ -96,7 +92,7 @@ test('requests to a stopped node are answered at once', async () => {
 });
 
 test('a request to a node that is still starting fails with NO_QUORUM and the current startup step', async () => {
-  await expect(requests('starting').submit(READ, 'token:ci')).rejects.toMatchObject({
+  await expect(requests('starting').http.ownClient.read(READ)).rejects.toMatchObject({
     code: 'NO_QUORUM',
     message: 'the node does not serve yet: opening the log',
   });
@@ -104,16 +100,20 @@ test('a request to a node that is still starting fails with NO_QUORUM and the cu
 
 test('the loop cancels requests of clients that have disconnected', async () => {
   const heard: LoopEvent['type'][] = [];
-  const http = requests('serving', ({ type }) => void heard.push(type));
+  const { http } = requests('serving', ({ type }) => void heard.push(type));
   const response = new EventEmitter();
-  const open = http.submit(WRITE, 'token:ci', response).catch((error: unknown) => error);
+  const open = http
+    .askedBy('token:ci')
+    .client(response)
+    .write(WRITE)
+    .catch((error: unknown) => error);
   response.emit('close');
   expect(heard).toEqual(['clientOpened', 'clientMessages', 'clientClosed']);
   expect(await open).toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
 });
 
 test('a route that needs a right refuses a caller without it', () => {
-  const http = requests(
+  const { http } = requests(
     'serving',
     undefined,
     AccessRules.parse('token:app readwrite *\ntoken:ops all', 'rules'),

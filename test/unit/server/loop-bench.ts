@@ -113,7 +113,7 @@ export class Bench {
       lacks: () => expect.unreachable('no log is compacted'),
       toPeer: (_peer, message) => this.toPeer.push(message),
       answerMemory: NEVER_FULL,
-      toClient: (_connection, message) => this.toClient.push(message),
+      toClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
       closeClient: (connection) => this.closed.push(connection),
       roomBytes: () => Infinity,
       stopped: () => {

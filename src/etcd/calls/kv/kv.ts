@@ -1,8 +1,6 @@
 /** Implements etcd's methods `KV.Put`, `KV.DeleteRange` and `KV.Compact`. */
 import type { KvRecord, Operation, Reply } from '../../../kv/contract/operation.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { fromFailure } from '../../../wire/failures.ts';
-import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import type { Draft, MessageOf } from '../../protobuf/message.ts';
 import type {
   CompactionRequest,
@@ -28,14 +26,7 @@ export async function execute<Type extends Applied['type']>(
   operation: Operation,
   { link, timeoutMs }: Call,
 ): Promise<Extract<Applied, { type: Type }> & { readonly term: number }> {
-  const { reply, term } = await link.write({
-    type: 'write',
-    timeoutMs,
-    session: 0n,
-    sequence: 0,
-    operation: encodeOperation(operation),
-  });
-  if (reply.type === 'failure') throw fromFailure(reply.failure);
+  const { reply, term } = await link.write({ operation, timeoutMs });
   if (hasType(reply, type)) return { term, ...reply };
   throw new QuorateError('INTERNAL', `${type} was answered with ${reply.type}`);
 }

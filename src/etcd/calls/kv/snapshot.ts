@@ -11,7 +11,6 @@ import type {
   RevisionFilter,
 } from '../../../kv/contract/operation.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { fromFailure } from '../../../wire/failures.ts';
 import type { Call } from '../../contract/call.ts';
 import { EtcdError, GRPC } from '../../contract/status.ts';
 import { RECORD_BYTES } from './ranges.ts';
@@ -120,7 +119,7 @@ export class Snapshot {
       throw new EtcdError(GRPC.OUT_OF_RANGE, message);
     }
     if (this.#held === null) {
-      const held = link.socket.request();
+      const held = link.meter();
       signal.addEventListener('abort', () => held(0), { once: true });
       this.#held = held;
     }
@@ -148,14 +147,12 @@ export class Snapshot {
   async #read(read: Exclude<Read, { type: 'past' }>, filter?: RevisionFilter): Promise<AnyQueryResult> {
     const isPlain = this.#at === PRESENT && filter === undefined;
     const { result, revision, term } = await this.#call.link.read({
-      type: 'read',
       timeoutMs: this.#call.timeoutMs,
       // Only the first read has to be linearizable. It fixes the revision, so later reads can use local state.
       level: this.#isSerializable || this.revision > 0 ? 'local' : 'linearizable',
       minRevision: this.revision,
       query: isPlain ? read : { type: 'past', revision: this.#at, read, filter },
     });
-    if (result.type === 'failure') throw fromFailure(result.failure);
     if (this.#at === PRESENT) this.#at = revision;
     this.revision = revision;
     this.term = term;

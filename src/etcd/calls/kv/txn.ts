@@ -18,7 +18,6 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation.ts';
 import { QuorateError } from '../../../wire/errors.ts';
-import { fromFailure } from '../../../wire/failures.ts';
 import { isReadOnly } from '../../../wire/operations/txn-check.ts';
 import type { Draft } from '../../protobuf/message.ts';
 import { UNKNOWN_VALUE } from '../../protobuf/types.ts';
@@ -76,13 +75,11 @@ async function run(
   }
   const { link, timeoutMs } = call;
   const { result, term } = await link.read({
-    type: 'read',
     timeoutMs,
     level: isLocal ? 'local' : 'linearizable',
     minRevision: 0,
     query: operation,
   });
-  if (result.type === 'failure') throw fromFailure(result.failure);
   if (result.type === 'txn') return { reply: result, term };
   throw new QuorateError('INTERNAL', `a transaction was answered with ${result.type}`);
 }

@@ -76,7 +76,7 @@ export class LoneNode {
         voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
         toPeer: (peer, message) => this.hears(peer, message),
         answerMemory: NEVER_FULL,
-        toClient: (_connection, message) => void this.toClient.push(message),
+        toClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
         closeClient: () => {},
         flush: () => {},
         stopped: () => {},

@@ -1,0 +1,207 @@
+/**
+ * Offers a connection to the node as promises and callbacks. The HTTP and etcd adapters and the node's own tasks use
+ * it. It gives each request an id, and routes each response to the code that waits for it.
+ */
+import type { AnyQueryResult, Operation, Reply } from '../kv/contract/operation.ts';
+import { QuorateError } from '../wire/errors.ts';
+import { fromFailedMessage, fromFailure } from '../wire/failures.ts';
+import type { ClientMessage, RequestId, ServerMessage } from '../wire/messages/client-protocol.ts';
+import { encodeOperation } from '../wire/operations/operation-codec.ts';
+import type { Adapter, Connect, Connection, NodeResponse, WatchChanges } from './connection.ts';
+
+type Fields<Type extends ClientMessage['type']> = Omit<Extract<ClientMessage, { type: Type }>, 'type' | 'id'>;
+type Failed = Extract<ServerMessage, { type: 'failed' }>;
+
+export interface ReadResponse extends Omit<Extract<ServerMessage, { type: 'answer' }>, 'type' | 'id'> {
+  readonly result: Exclude<AnyQueryResult, { type: 'failure' }>;
+}
+
+export interface WriteResponse {
+  readonly term: number;
+  readonly reply: Exclude<Reply, { type: 'failure' }>;
+}
+
+/** A message from the node to a watch: events, a progress notification, or a failure that ends the watch. */
+export type WatchMessage = Extract<ServerMessage, { type: 'progress' }> | WatchChanges | Failed;
+
+/** Reads and writes. Both reject with a `QuorateError` if the node or the state machine rejects the request. */
+export interface KvClient {
+  read(request: Fields<'read'>): Promise<ReadResponse>;
+  write(request: { readonly operation: Operation; readonly timeoutMs: number }): Promise<WriteResponse>;
+}
+
+interface Pending {
+  readonly type: 'read' | 'write' | 'watch';
+  readonly listener: (response: NodeResponse) => void;
+}
+
+const MAX_ID = 2 ** 32 - 1;
+
+export class LocalClient implements KvClient, Adapter {
+  /** null if the node has rejected the connection. */
+  protected readonly connection: Connection | null = null;
+  readonly #pending = new Map<RequestId, Pending>();
+  #lastId = 0;
+  #closedBy: QuorateError | null = null;
+
+  /** If `connect` throws, every request fails with its error. */
+  constructor(connect: Connect) {
+    try {
+      this.connection = connect(this);
+    } catch (error) {
+      this.#closedBy = asQuorateError(error);
+    }
+  }
+
+  /** True once new requests fail, because the connection is closed or about to close. */
+  get isClosed(): boolean {
+    return this.#closedBy !== null;
+  }
+
+  /** The number of reads, writes and watches that have not ended. */
+  get pendingCount(): number {
+    return this.#pending.size;
+  }
+
+  async read({ timeoutMs, level, minRevision, query }: Fields<'read'>): Promise<ReadResponse> {
+    const id = this.#nextId();
+    const response = await this.#call({ type: 'read', id, timeoutMs, level, minRevision, query });
+    if (response.type !== 'answer') throw unexpected('read', response);
+    const { result } = response;
+    if (result.type === 'failure') throw fromFailure(result.failure);
+    return { ...response, result };
+  }
+
+  async write({ operation, timeoutMs }: Parameters<KvClient['write']>[0]): Promise<WriteResponse> {
+    // The log stores an operation in this encoding, and the node checks exactly the bytes that it will store.
+    const encoded = encodeOperation(operation);
+    const id = this.#nextId();
+    const request = { type: 'write', id, timeoutMs, session: 0n, sequence: 0, operation: encoded } as const;
+    const response = await this.#call(request);
+    if (response.type !== 'written') throw unexpected('write', response);
+    const { reply, term } = response;
+    if (reply.type === 'failure') throw fromFailure(reply.failure);
+    return { reply, term };
+  }
+
+  /** Starts a watch that passes its messages to `listener`. Returns its id, for `credit`, `askProgress` and `cancel`. */
+  watch(request: Fields<'watch'>, listener: (response: WatchMessage) => void): RequestId {
+    const id = this.#nextId();
+    // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an object.
+    this.#open({ type: 'watch', id, ...request }, (response) => {
+      if (response.type === 'changes' || response.type === 'progress' || response.type === 'failed')
+        listener(response);
+    });
+    return id;
+  }
+
+  credit(id: RequestId, bytes: number): void {
+    if (this.#pending.has(id)) this.connection?.send([{ type: 'credit', id, bytes }]);
+  }
+
+  askProgress(id: RequestId): void {
+    if (this.#pending.has(id)) this.connection?.send([{ type: 'askProgress', id }]);
+  }
+
+  cancel(id: RequestId): void {
+    if (this.#pending.delete(id)) this.connection?.send([{ type: 'cancel', id }]);
+  }
+
+  /** Closes the connection, and fails the pending requests with `reason`. */
+  disconnect(reason: QuorateError = CLOSED): void {
+    this.#closedBy ??= reason;
+    this.connection?.close();
+    this.failPending(reason);
+  }
+
+  get unsentBytes(): number {
+    return 0;
+  }
+
+  deliver(responses: readonly NodeResponse[], _bytes: number): void {
+    for (const response of responses) for (const id of idsOf(response)) this.dispatch(id, response);
+  }
+
+  close(): void {
+    this.interrupt(CLOSED);
+  }
+
+  interrupt(reason: QuorateError): void {
+    this.#closedBy ??= reason;
+    // The node may be in the middle of an event-loop turn, which must not be entered again.
+    queueMicrotask(() => this.disconnect(reason));
+  }
+
+  terminate(): void {
+    this.close();
+  }
+
+  /** Passes a response to the request `id`, unless that has ended. */
+  protected dispatch(id: RequestId, response: NodeResponse): void {
+    if (response.type === 'failed' && id === 0) return this.#rejected(response);
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return;
+    if (pending.type !== 'watch' || response.type === 'failed') this.#pending.delete(id);
+    pending.listener(response);
+  }
+
+  /** Fails the requests that were pending when the connection closed. */
+  protected failPending(reason: QuorateError): void {
+    for (const failure of this.failuresOfPending(reason)) this.dispatch(failure.id, failure);
+  }
+
+  /** Returns a failure for each pending request. A write gets the outcome `unknown`, because it may still commit. */
+  protected failuresOfPending(reason: QuorateError): readonly Failed[] {
+    return Array.from(this.#pending, ([id, { type }]) =>
+      failed(id, reason, type === 'write' ? 'unknown' : 'not-applied'),
+    );
+  }
+
+  /** Handles the node's rejection of the whole connection, which precedes all requests. None of them was applied. */
+  #rejected(response: Failed): void {
+    this.#closedBy = fromFailedMessage(response);
+    for (const id of this.#pending.keys()) this.dispatch(id, { ...response, id });
+  }
+
+  async #call(request: Extract<ClientMessage, { type: 'read' | 'write' }>): Promise<NodeResponse> {
+    return await new Promise((resolve, reject) => {
+      this.#open(request, (response) =>
+        response.type === 'failed' ? reject(fromFailedMessage(response)) : resolve(response),
+      );
+    });
+  }
+
+  #open(request: Extract<ClientMessage, { type: Pending['type'] }>, listener: Pending['listener']): void {
+    if (this.#closedBy !== null) return listener(failed(request.id, this.#closedBy, 'not-applied'));
+    this.#pending.set(request.id, { type: request.type, listener });
+    this.connection?.send([request]);
+  }
+
+  #nextId(): RequestId {
+    do this.#lastId = this.#lastId === MAX_ID ? 1 : this.#lastId + 1;
+    while (this.#pending.has(this.#lastId));
+    return this.#lastId;
+  }
+}
+
+/** The error of requests whose connection has closed for no more specific reason. */
+export const CLOSED: QuorateError = new QuorateError('UNAVAILABLE', 'the node has closed the connection');
+
+/** Returns the ids of the requests that a response is for. */
+export function idsOf(response: NodeResponse): readonly RequestId[] {
+  if (response.type === 'changes') return response.ids;
+  return 'id' in response ? [response.id] : [];
+}
+
+export function asQuorateError(error: unknown): QuorateError {
+  if (QuorateError.is(error)) return error;
+  return new QuorateError('INTERNAL', error instanceof Error ? error.message : String(error));
+}
+
+function failed(id: RequestId, { code, message, details }: QuorateError, outcome: Failed['outcome']): Failed {
+  return { type: 'failed', id, code, message, outcome, details };
+}
+
+function unexpected(request: 'read' | 'write', { type }: NodeResponse): QuorateError {
+  return new QuorateError('INTERNAL', `a ${request} was answered with ${type}`);
+}

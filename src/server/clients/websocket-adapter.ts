@@ -1,0 +1,160 @@
+/**
+ * The adapter for Quorate's own protocol. It decodes the frames of a WebSocket into requests, and sends the responses
+ * of one event-loop turn as one frame. It stops reading from a client that does not read its responses.
+ */
+import type { Adapter, ClientInfo, Connection, NodeResponse, OpenConnection } from '../../api/connection.ts';
+import type { Caller } from '../../kv/contract/caller.ts';
+import type { FrameSocket } from '../../transport/index.ts';
+import { type ErrorCode, type ErrorDetails, QuorateError } from '../../wire/errors.ts';
+import { encodeServerMessages } from '../../wire/messages/client-codec.ts';
+import type { ReceivedMessage, ServerMessage } from '../../wire/messages/client-protocol.ts';
+import { becauseOfBug } from '../contract/client-failure.ts';
+import type { FrameIntake, FrameSource } from './frame-intake.ts';
+
+/** The most bytes of an incomplete message that are kept for a connection that was rejected. */
+const MAX_REJECTED_BYTES = 16 * 1024;
+
+/** WebSocket close codes (RFC 6455 §7.4.1). */
+const CLOSE_GOING_AWAY = 1001;
+const CLOSE_POLICY = 1008;
+
+/** Serves a client until its socket closes. If the node does not serve, the client is told why and disconnected. */
+export function serveWebSocket(
+  socket: FrameSocket,
+  client: ClientInfo,
+  open: OpenConnection,
+  intake: FrameIntake,
+): void {
+  try {
+    new WebSocketAdapter(socket, client, open, intake).listen();
+  } catch (error) {
+    if (!QuorateError.is(error)) throw error;
+    // No memory limit counts the data of this connection, and a client has no reason to send more than its hello.
+    socket.on('unfinished', (bytes) => {
+      if (bytes > MAX_REJECTED_BYTES) socket.terminate();
+    });
+    reject(socket, error.code, error.message, error.details);
+  }
+}
+
+class WebSocketAdapter implements Adapter, FrameSource {
+  readonly caller: Caller;
+  readonly #socket: FrameSocket;
+  readonly #intake: FrameIntake;
+  readonly #connection: Connection;
+  #isSlow = false;
+  /** True after an invalid frame. */
+  #isRejected = false;
+  /** The size of the received frames that the node's event loop has not processed yet. */
+  #waitingBytes = 0;
+  /** The size of the messages of which only a part has arrived. */
+  #partialBytes = 0;
+
+  constructor(socket: FrameSocket, client: ClientInfo, open: OpenConnection, intake: FrameIntake) {
+    this.caller = client.caller;
+    this.#socket = socket;
+    this.#intake = intake;
+    this.#connection = open(client, this);
+  }
+
+  listen(): void {
+    const socket = this.#socket;
+    socket.on('message', (data, isBinary) => {
+      if (this.#isRejected || this.#connection.isClosing) return;
+      if (isBinary && data instanceof Uint8Array) this.#intake.receive(this, data);
+      else this.condemn('text frames are not supported');
+    });
+    socket.on('unfinished', (bytes) => {
+      this.#partialBytes = bytes;
+      this.#connection.holdsRequests(bytes + this.#waitingBytes);
+    });
+    socket.on('close', () => {
+      this.#intake.forget(this);
+      this.#connection.close();
+    });
+    // Ignore the error: the `ws` library closes the connection itself, and the close event follows.
+    socket.on('error', () => {});
+  }
+
+  receive(messages: readonly ReceivedMessage[]): void {
+    if (!this.#isRejected) this.#connection.send(messages);
+  }
+
+  condemn(reason: string): void {
+    this.#isRejected = true;
+    reject(this.#socket, 'FRAME_INVALID', reason);
+  }
+
+  waits(bytes: number): void {
+    this.#waitingBytes = bytes;
+    this.#connection.holdsRequests(bytes + this.#partialBytes);
+    this.#pauseOrResume();
+  }
+
+  get unsentBytes(): number {
+    return this.#socket.bufferedAmount;
+  }
+
+  deliver(responses: readonly NodeResponse[]): void {
+    // The node sends `changes` only to clients in its own process. The filter tells that to the compiler.
+    this.#socket.send(frameOf(responses.filter((each) => each.type !== 'changes')), this.#sent);
+  }
+
+  readonly #sent = (): void => this.#connection.unsentChanged();
+
+  setSlow(isSlow: boolean): void {
+    this.#isSlow = isSlow;
+    this.#pauseOrResume();
+  }
+
+  /** Pauses reading from the socket while the client is slow or has unprocessed frames, and resumes it otherwise. */
+  #pauseOrResume(): void {
+    if (this.#isSlow || this.#waitingBytes > 0) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  close(): void {
+    this.#socket.close(CLOSE_POLICY);
+  }
+
+  interrupt(): void {
+    // Resume a paused socket, so that the client's close frame can be read.
+    this.#socket.resume();
+    this.#socket.close(CLOSE_GOING_AWAY);
+  }
+
+  terminate(): void {
+    this.#socket.terminate();
+  }
+}
+
+/** Encodes messages. An answer that cannot be encoded is replaced by a failure of its request. */
+function frameOf(messages: readonly ServerMessage[]): Uint8Array {
+  try {
+    return encodeServerMessages(messages);
+  } catch {
+    return encodeServerMessages(messages.map(encodable));
+  }
+}
+
+function encodable(answer: ServerMessage): ServerMessage {
+  if (answer.type !== 'answer' && answer.type !== 'written') return answer;
+  try {
+    encodeServerMessages([answer]);
+    return answer;
+  } catch (error) {
+    const [code, message, outcome] = becauseOfBug(
+      error,
+      answer.type === 'answer' ? 'not-applied' : 'unknown',
+    );
+    return { type: 'failed', id: answer.id, code, message, outcome, details: {} };
+  }
+}
+
+/** Rejects a connection: sends one message with the reason and closes it. */
+function reject(socket: FrameSocket, code: ErrorCode, message: string, details: ErrorDetails = {}): void {
+  socket.send(
+    encodeServerMessages([{ type: 'failed', id: 0, code, message, outcome: 'not-applied', details }]),
+  );
+  socket.close(CLOSE_POLICY);
+}
