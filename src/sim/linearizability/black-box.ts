@@ -6,17 +6,18 @@
  * This checker skips operations that were certainly not applied. It also skips `local` and bounded-staleness reads,
  * reads of earlier revisions, and compactions. The replay checker (replay/) covers those.
  */
+import type { Reply } from '../../kv/contract/operation.ts';
+import { partsOf } from '../model/txn.ts';
 import { checkAssumptions } from './history/assumptions.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
 import { describeOperation, timeText } from './history/describe.ts';
+import { UNSTATED } from './history/history.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { grantedBy, leaseEnds } from './lease-ends.ts';
-import { keyspaceModel } from './models/keyspace.ts';
-import { keyspaceCall } from './models/keyspace-calls.ts';
+import { storeCall, storeModel } from './models/store.ts';
 import { partition } from './partition.ts';
 import type { Partition } from './partition.ts';
 import { search } from './search.ts';
-import { numberedCall, takesTicket } from './tickets.ts';
 import type { Budget, DeadEnd } from './search.ts';
 
 export type Verdict =
@@ -63,6 +64,11 @@ export interface BlackBoxOptions {
    * @default any lease may have expired at any time
    */
   readonly leaseEnds?: History;
+  /**
+   * The responses that the committed log shows for writes with an unknown outcome, by call id.
+   * @default such a write may have had any response
+   */
+  readonly replayed?: ReadonlyMap<number, Reply>;
 }
 
 /** The default step limit of the linearizability search. This many steps take about ten seconds of CPU time. */
@@ -72,11 +78,11 @@ export function checkBlackBox(history: History, options: BlackBoxOptions = {}): 
   checkAssumptions(history);
   const budget: Budget = { steps: options.stepsMax ?? STEPS_MAX };
   let verdict: Verdict = { type: 'legal' };
-  const judged = history.filter(isJudged).map(numberedCall);
-  const lost = judged.filter((call) => call.type === 'write' && takesTicket(call.operation));
+  const judged = history.filter(isJudged);
+  const lost = judged.filter((call) => hasUnknownKey(call, options));
   if (lost.length > 0) return { type: 'unknown', keys: [], operationCount: lost.length };
   for (const part of partition([...judged, ...(options.leaseEnds ?? leaseEnds(judged))])) {
-    const found = checkPartition(part, budget, options.hint);
+    const found = checkPartition(part, budget, options);
     if (found.type === 'illegal') return found;
     if (found.type === 'unknown') verdict = found;
   }
@@ -90,18 +96,17 @@ function isJudged(operation: ClientOperation): boolean {
   return operation.outcome.type === 'ok' && isLinearizable(operation.outcome.output.level);
 }
 
-function checkPartition(part: Partition, budget: Budget, hint: BlackBoxOptions['hint']): Verdict {
+/** Whether the call takes a ticket, whose key ends with the call's revision, and that revision is not known. */
+function hasUnknownKey(call: ClientOperation, { replayed }: BlackBoxOptions): boolean {
+  if (call.type === 'read' || replayed?.has(call.callId) === true) return false;
+  if (call.outcome.type === 'ok' && call.outcome.output.revision !== UNSTATED) return false;
+  return partsOf(call.operation).some((part) => part.type === 'put' && part.ticket !== undefined);
+}
+
+function checkPartition(part: Partition, budget: Budget, { hint, replayed }: BlackBoxOptions): Verdict {
   const { keys, leases, operations } = part;
-  const granted = new Set(operations.map(grantedBy));
-  const model = keyspaceModel(
-    keys,
-    leases.map((id) => ({ id, granted: granted.has(id) })),
-  );
-  const calls = operations.map((operation) => {
-    const call = keyspaceCall(operation, keys);
-    if (call === null) throw new TypeError(`not for the search: ${describeOperation(operation)}`);
-    return call;
-  });
+  const model = storeModel({ keys, leases, granted: new Set(operations.map(grantedBy)) });
+  const calls = operations.map((operation) => storeCall(operation, replayed?.get(operation.callId)));
   const hints = hint === undefined ? null : Float64Array.from(operations, hint);
   const options = hints === null ? {} : { hint: (call: number): number => hints[call] ?? Infinity };
   const result = search(model, calls, budget, options);

@@ -59,7 +59,8 @@ function followReplay(history: History, replay: Replayed, options: BlackBoxOptio
     if (operation.type === 'write') return settled.positions.get(operation.callId) ?? Infinity;
     return operation.outcome.type === 'ok' ? positionSeenAt(operation.outcome.output.revision) : Infinity;
   };
-  return checkBlackBox(settled.history, { hint, leaseEnds: settled.leaseEnds, ...options });
+  const { leaseEnds, replayed } = settled;
+  return checkBlackBox(settled.history, { hint, leaseEnds, replayed, ...options });
 }
 
 function verdictOf(replay: ReplayVerdict, blackBox: Verdict): Judgement['verdict'] {

@@ -9,9 +9,10 @@
  * A lease id can expire once for each of its grants in the history. A lease without a recorded grant is assumed to have
  * been granted once, before its first use. That assumption always holds for ids that the cluster chooses.
  */
-import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
+import type { Operation } from '../../kv/contract/operation.ts';
+import { NO_LEASE } from '../model/state.ts';
+import { partsOf } from '../model/txn.ts';
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
-import { NO_LEASE } from './history/history.ts';
 
 /** What the history shows about one lease id. */
 interface Life {
@@ -55,7 +56,7 @@ export function livesIn(history: History): ReadonlyMap<bigint, Life> {
   };
   for (const call of history) {
     if (call.type !== 'write') continue;
-    for (const lease of leasesOfPuts(call.operation)) heardOf(lease, call.callMs);
+    for (const lease of attachedLeases(call.operation)) heardOf(lease, call.callMs);
     const granted = grantedBy(call);
     if (granted !== null) heardOf(granted, call.callMs).grants += 1;
   }
@@ -70,9 +71,9 @@ export function grantedBy(call: ClientOperation): bigint | null {
   return outcome.type === 'failed' || operation.id === NO_LEASE ? null : operation.id;
 }
 
-/** Returns the leases to which the operation's puts attach keys, including puts in both branches of a transaction. */
-export function leasesOfPuts(step: Operation | TxnStep): readonly bigint[] {
-  if (step.type === 'txn') return [...step.do, ...step.otherwise].flatMap(leasesOfPuts);
-  const lease = step.type === 'put' ? (step.lease ?? NO_LEASE) : NO_LEASE;
-  return lease === NO_LEASE || lease === 'keep' ? [] : [lease];
+/** Returns the leases to which the operation attaches keys, in both branches of a transaction too. */
+export function attachedLeases(operation: Operation): readonly bigint[] {
+  return partsOf(operation).flatMap((part) => {
+    return 'lease' in part && typeof part.lease === 'bigint' && part.lease !== NO_LEASE ? [part.lease] : [];
+  });
 }

@@ -6,9 +6,9 @@
  * It must take effect before any write that follows it in the log returns. Lease expirations that deleted keys get the
  * same time limit, and other lease expirations are dropped.
  */
+import type { Reply } from '../../kv/contract/operation.ts';
 import type { ClientOperation, History, WriteOperation } from './history/history.ts';
 import { leaseEnd, livesIn } from './lease-ends.ts';
-import { withNumbers } from './tickets.ts';
 import { lowerBoundOf } from './replay/lower-bound.ts';
 import type { LeaseEnd } from './replay/slots.ts';
 import type { Slot } from './replay/slot.ts';
@@ -17,6 +17,8 @@ export interface Settled {
   readonly history: History;
   /** The lease expirations that deleted keys, each as a made-up `leaseRevoke` operation (see lease-ends.ts). */
   readonly leaseEnds: History;
+  /** The responses that the log shows for the writes whose outcome stays unknown, by call id. */
+  readonly replayed: ReadonlyMap<number, Reply>;
   /** The position in the log's order of each write and each lease expiration, by call id. */
   readonly positions: ReadonlyMap<number, number>;
 }
@@ -36,9 +38,14 @@ export function settleUnknown(
     return slot === undefined ? [] : [settledWrite(operation, slot, returns)];
   });
   const positions = new Map([...owned].map(([callId, { position }]) => [callId, position]));
+  const replayed = new Map<number, Reply>();
+  for (const { callId, outcome } of settled) {
+    const slot = owned.get(callId);
+    if (outcome.type === 'unknown' && slot !== undefined) replayed.set(callId, slot.reply);
+  }
   const ends = settledEnds(history, ended, returns);
   for (const { end, position } of ends) positions.set(end.callId, position);
-  return { history: settled, leaseEnds: ends.map(({ end }) => end), positions };
+  return { history: settled, leaseEnds: ends.map(({ end }) => end), replayed, positions };
 }
 
 interface SettledEnd {
@@ -73,12 +80,11 @@ function settledEnds(
  */
 function settledWrite(write: WriteOperation, slot: Slot, returns: ReturnsFrom): WriteOperation {
   const returnMs = returns.earliestAfter(slot.position);
-  const operation = withNumbers(write.operation, slot.reply);
-  if (returnMs === Infinity) return { ...write, operation };
+  if (returnMs === Infinity) return write;
   // Record the write under a separate client name: its real client gave up and may have begun other operations, and a
   // client may have only one open operation.
   const client = `${write.client} (call ${write.callId}, given up)`;
-  return { ...write, operation, client, returnMs, outcome: { type: 'ok', output: slot.reply } };
+  return { ...write, client, returnMs, outcome: { type: 'ok', output: slot.reply } };
 }
 
 /** Given a position in log order, finds the earliest return time of the writes at later positions. */

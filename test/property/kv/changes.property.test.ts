@@ -2,12 +2,12 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Change } from '../../../src/kv/records/changes.ts';
 import { createStateMachine } from '../../../src/kv/index.ts';
-import { inRange, keyText, textBytes, textRange } from '../../../src/kv/tables/key-text.ts';
+import { inRange, textBytes, textRange } from '../../../src/kv/tables/key-text.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { request } from '../../unit/kv/store.ts';
 import { runs } from '../../support/runs.ts';
 import { anyOperation, anyRange } from './arbitraries.ts';
-import { type Event, Model } from './model.ts';
+import { Reference } from './reference.ts';
 
 const anyHistory = fc.array(anyOperation, { minLength: 10, maxLength: 60 });
 const anyPieces = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 4 });
@@ -15,11 +15,6 @@ const anyPieces = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxL
 function plainChange(change: Change) {
   const { revision, text, isDeletion } = change;
   return { revision, key: textBytes(text), isDeletion, after: change.after(), before: change.before() };
-}
-
-function plainEvent({ revision, put, removed }: Event, model: Model) {
-  const { key } = removed;
-  return { revision, key, isDeletion: put === null, after: put, before: model.at(revision - 1).get(key) };
 }
 
 /** Reads the changes page by page, as for a watch that is behind. */
@@ -54,14 +49,20 @@ test('changes can be read from any revision in the history, in pages of any size
         machine.apply(step + 1, 0, [request(operation)]);
         machine.cleanUp(pieces[step % pieces.length] ?? 0);
       }
-      const model = new Model();
+      const model = new Reference();
       model.apply(0, operations);
       const range = textRange(keys);
-      const from = Math.max(1, model.floor) + above;
+      const from = Math.max(1, model.state.compactRevision) + above;
       const expected = model
-        .eventsFrom(from)
-        .filter(({ removed }) => inRange(keyText(removed.key), range))
-        .map((event) => plainEvent(event, model));
+        .changesFrom(from)
+        .filter(({ key }) => inRange(key, range))
+        .map(({ revision, key, before, after }) => ({
+          revision,
+          key: textBytes(key),
+          isDeletion: after === null,
+          after,
+          before,
+        }));
       expect(readFrom(machine, from, pieces, (text) => inRange(text, range))).toEqual(expected);
     }),
     { numRuns: runs(300) },

@@ -12,7 +12,7 @@ import type {
 } from '../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyKey, anyLimits, anyOperation, anyScan } from './arbitraries.ts';
-import { Model } from './model.ts';
+import { Reference } from './reference.ts';
 import type { PageLimits, Request } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -70,15 +70,19 @@ test('every revision from the floor on remains readable and unchanged by later w
       anyLimits,
       (operations, budgets, keys, scan, limits) => {
         const machine = played(operations, (step) => budgets[step % budgets.length] ?? 0);
-        const model = new Model();
+        const model = new Reference();
         model.apply(0, operations);
-        for (let revision = Math.max(1, model.floor); revision <= model.revision; revision++) {
-          const then = model.at(revision);
+        for (
+          let revision = Math.max(1, model.state.compactRevision);
+          revision <= model.state.revision;
+          revision++
+        ) {
           const got = machine.query({ type: 'past', revision, read: { type: 'get', keys } }, limits);
-          const records = keys.map((key) => then.get(key));
+          const records = keys.map((key) => model.get(key, revision));
           expect(got).toEqual({ type: 'past', result: { type: 'get', records }, resume: null });
           const whole = { ...scan, limit: 0, countOnly: false };
-          const within = scan.reverse ? then.within(scan.range).toReversed() : then.within(scan.range);
+          const found = model.within(scan.range, revision);
+          const within = scan.reverse ? found.toReversed() : found;
           const shown = within.map((each) => (scan.keysOnly ? { ...each, value: new Uint8Array(0) } : each));
           // A reversed scan of one key cannot be continued. Its only page is complete.
           expect(allPages(machine, revision, whole, limits)).toEqual(shown);
@@ -123,9 +127,9 @@ test('replies and digests do not depend on when history is cleaned up, and the c
       expect(often.digest()).toBe(never.digest());
       never.apply(operations.length + 1, 0, requests([{ type: 'compact', revision: never.revision }]));
       never.cleanUp(Number.POSITIVE_INFINITY);
-      const model = new Model();
+      const model = new Reference();
       model.apply(0, operations);
-      expect(never.history.eventCount).toBeLessThanOrEqual(model.eventsOf(model.revision));
+      expect(never.history.eventCount).toBeLessThanOrEqual(model.changesFrom(model.state.revision).length);
     }),
     { numRuns: runs(100) },
   );

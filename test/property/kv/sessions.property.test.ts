@@ -2,7 +2,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 
 import { createStateMachine, type SessionLimits } from '../../../src/kv/index.ts';
-import { SessionModel } from './session-model.ts';
+import type { RoomRequest } from '../../../src/sim/model/row.ts';
+import type { Session, State } from '../../../src/sim/model/state.ts';
+import { encoded, Reference } from './reference.ts';
 import { anyEntry, requestOf } from './session-steps.ts';
 import type { Request } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
@@ -14,7 +16,27 @@ const LIMITS: SessionLimits = {
   allBytesMax: 2_000,
 };
 
-test('sessions give the same replies and digest as a model that uses linear searches', () => {
+/** What a stored response costs in addition to its encoded bytes. */
+const CHARGE_BYTES = 256;
+
+function bytesOf(sessions: readonly Session[]): number {
+  const responses = sessions.flatMap((session) => session.responses);
+  return responses.reduce((sum, { reply }) => sum + CHARGE_BYTES + encoded(reply).length, 0);
+}
+
+/** A session gets only its guaranteed share once its principal stores as many bytes as are free. */
+function hasRoom({ session, sequence, purpose }: RoomRequest, state: State): boolean {
+  const { sessionsMax, unacknowledgedMax, sessionBytesMax, allBytesMax } = LIMITS;
+  if (sequence > session.acknowledgedThrough + unacknowledgedMax) return false;
+  if (purpose === 'resolve') return true;
+  const all = state.sessions.values();
+  const ownBytes = bytesOf(all.filter(({ principal }) => principal === session.principal));
+  return (
+    bytesOf([session]) < (ownBytes < allBytesMax - bytesOf(all) ? sessionBytesMax : allBytesMax / sessionsMax)
+  );
+}
+
+test('sessions give the same replies and digest as the reference model', () => {
   fc.assert(
     // Several steps between two comparisons of digests, because records that exist only in between are never
     // hashed.
@@ -23,18 +45,21 @@ test('sessions give the same replies and digest as a model that uses linear sear
       fc.integer({ min: 1, max: 5 }),
       (entries, lookEvery) => {
         const machine = createStateMachine(LIMITS);
-        const model = new SessionModel(LIMITS);
+        const model = new Reference({ maxSessions: LIMITS.sessionsMax, hasRoom });
         const opened: bigint[] = [];
         let timeMs = 0;
         for (const [i, { passedMs, steps }] of entries.entries()) {
           timeMs += passedMs;
           const requests = steps.map((step) => requestOf(step, opened));
           const replies = machine.apply(i + 1, timeMs, requests, 1);
-          expect(replies).toEqual(model.apply(timeMs, requests, 1));
+          expect(replies).toEqual(model.applyRequests(timeMs, requests, 1));
           for (const reply of replies) if (reply.type === 'sessionOpen') opened.push(reply.session);
-          expect(machine.sessionCount).toBe(model.sessions.length);
+          expect(machine.sessionCount).toBe(model.state.sessions.size);
           if (i % lookEvery === 0) expect(machine.digest()).toBe(model.digest());
-          const due = model.sessions.filter(({ deadlineMs }) => deadlineMs <= timeMs).map(({ id }) => id);
+          const due = model.state.sessions
+            .values()
+            .filter(({ deadlineMs }) => deadlineMs <= timeMs)
+            .map(({ id }) => id);
           expect(new Set(machine.sessionsDue(timeMs, 99))).toEqual(new Set(due));
         }
       },

@@ -12,8 +12,8 @@ import type {
 } from '../../../src/kv/contract/operation.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { anyKey, anyLimits, anyOperation, anyRange, anyScan, anyTimelessOperation } from './arbitraries.ts';
-import { compare } from './model-judgement.ts';
-import { Model } from './model.ts';
+import { Reference } from './reference.ts';
+import { pageOf } from '../../../src/sim/model/reads.ts';
 import type { PageLimits, Request } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -45,17 +45,17 @@ function scanned(
   return result;
 }
 
-test('any operations give the same replies, records and digest as a simple array-based model', () => {
+test('any operations give the same replies, records and digest as the reference model', () => {
   fc.assert(
     fc.property(anyHistory, (entries) => {
       const machine = createStateMachine();
-      const model = new Model();
+      const model = new Reference();
       for (const [i, { clusterTimeMs, operations }] of entries.entries()) {
         const replies = machine.apply(i + 1, clusterTimeMs, requests(operations));
         expect(replies).toEqual(model.apply(clusterTimeMs, operations));
-        const { revision } = model;
-        expect(machine).toMatchObject({ appliedIndex: i + 1, revision, keyCount: model.records.length });
-        expect(machine.clusterTimeMs).toBe(model.clusterTimeMs);
+        const { revision, records } = model.state;
+        expect(machine).toMatchObject({ appliedIndex: i + 1, revision, keyCount: records.size });
+        expect(machine.clusterTimeMs).toBe(model.state.clusterTimeMs);
         expect(readAll(machine, ALL, false, { pageRecordsMax: 1_000, pageBytesMax: 1 << 20 })).toEqual(
           model.within(ALL),
         );
@@ -69,7 +69,7 @@ test('any operations give the same replies, records and digest as a simple array
 /** A machine and its model after the same history, for tests that compare reads. */
 const filled = fc.array(anyOperation, { minLength: 20, maxLength: 60 }).map((operations) => {
   const machine = createStateMachine();
-  const model = new Model();
+  const model = new Reference();
   machine.apply(1, 0, requests(operations));
   model.apply(0, operations);
   return { machine, model, [fc.toStringMethod]: () => fc.stringify(operations) };
@@ -88,8 +88,8 @@ test('every read, with all options and page sizes, returns the same as filtering
           if (query.countOnly) {
             expect(result).toEqual({ type: 'scan', records: [], count, more: false });
           } else {
-            const expected = model.page(query, page);
-            expect(result).toEqual({ type: 'scan', ...expected, count: expected.records.length });
+            const size = { maxRecords: page.pageRecordsMax, maxBytes: page.pageBytesMax };
+            expect(result).toEqual(pageOf(model.within(query.range), query, size));
           }
         }
       },
@@ -129,7 +129,7 @@ function readAll(machine: StateMachine, whole: KeyRange, reverse: boolean, page:
     const last = records.at(-1);
     if (!more || last === undefined) return found;
     rest = reverse ? { start: whole.start, end: last.key } : { start: after(last.key), end: whole.end };
-    expect(rest.end === null || compare(last.key, whole.start) >= 0).toBe(true);
+    expect(rest.end === null || Buffer.compare(last.key, whole.start) >= 0).toBe(true);
   }
 }
 

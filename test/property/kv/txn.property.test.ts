@@ -5,7 +5,7 @@ import { createStateMachine } from '../../../src/kv/index.ts';
 import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
 import { checkTxn } from '../../../src/wire/operations/txn-check.ts';
 import { anyOperation, anyReadTxn, anyTxn } from './arbitraries.ts';
-import { Model } from './model.ts';
+import { Reference } from './reference.ts';
 import type { Request } from '../../../src/kv/contract/request.ts';
 import { runs } from '../../support/runs.ts';
 
@@ -42,12 +42,12 @@ test('a read-only transaction gives the same result whether it runs as a query o
     fc.property(anyHistory, anyReadTxn, (before, txn) => {
       const machine = createStateMachine();
       machine.apply(1, 0, before.map(request));
-      const model = new Model();
+      const model = new Reference();
       model.apply(0, before);
       const answer = machine.query(txn, PAGE);
-      expect(answer).toEqual(model.ask(txn));
       const [reply] = machine.apply(2, 0, [request(txn)]);
       const { revision } = machine;
+      expect([reply]).toEqual(model.apply(0, [txn]));
       expect(reply).toEqual(answer.type === 'failure' ? { ...answer, revision } : answer);
     }),
     { numRuns: runs(200) },

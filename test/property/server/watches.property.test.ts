@@ -9,7 +9,9 @@ import type { WatchEvent } from '../../../src/wire/messages/watch-events.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { WatchBench } from '../../unit/server/watches/watcher.ts';
 import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
-import { type Event, Model } from '../kv/model.ts';
+import { textBytes } from '../../../src/sim/model/state.ts';
+import type { Change } from '../../../src/sim/model/state.ts';
+import { Reference } from '../kv/reference.ts';
 import { runs } from '../../support/runs.ts';
 
 /**
@@ -100,13 +102,13 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
 class Watcher {
   readonly from: number;
   readonly #wanted: Wanted;
-  readonly #model: Model;
+  readonly #model: Reference;
   readonly #batches: { readonly revision: number; readonly events: WatchEvent[] }[] = [];
   #isOpen = false;
   #through = 0;
   hasEnded = false;
 
-  constructor(wanted: Wanted, from: number, model: Model) {
+  constructor(wanted: Wanted, from: number, model: Reference) {
     this.#wanted = wanted;
     this.#model = model;
     this.from = from;
@@ -150,9 +152,9 @@ class Watcher {
   #expected(): { readonly revision: number; readonly events: WatchEvent[] }[] {
     const range = textRange(this.#wanted.range);
     const batches: { readonly revision: number; readonly events: WatchEvent[] }[] = [];
-    for (const event of this.#model.eventsFrom(this.from)) {
-      const isDeletion = event.put === null;
-      if (!inRange(keyText(event.removed.key), range)) continue;
+    for (const event of this.#model.changesFrom(this.from)) {
+      const isDeletion = event.after === null;
+      if (!inRange(event.key, range)) continue;
       if (this.#wanted.filter === (isDeletion ? 'puts' : 'deletes')) continue;
       const last = batches.at(-1);
       if (last?.revision === event.revision) last.events.push(this.#event(event));
@@ -161,18 +163,18 @@ class Watcher {
     return batches;
   }
 
-  #event({ revision, put, removed: { key } }: Event): WatchEvent {
-    const previous = this.#wanted.previous ? this.#model.at(revision - 1).get(key) : null;
-    return put === null
-      ? { type: 'delete', key, revision, previous }
-      : { type: 'put', record: put, previous };
+  #event({ revision, key, before, after }: Change): WatchEvent {
+    const previous = this.#wanted.previous ? before : null;
+    return after === null
+      ? { type: 'delete', key: textBytes(key), revision, previous }
+      : { type: 'put', record: after, previous };
   }
 }
 
 function play(steps: readonly Step[]): void {
   // Small messages, so that revisions with more than one event need several.
   const bench = new WatchBench({ pageBytesMax: 100 });
-  const model = new Model();
+  const model = new Reference();
   const watchers: Watcher[] = [];
   const hear = (): void => {
     for (const { id, message } of bench.told.splice(0)) watchers[id - 1]?.hear(message);
@@ -183,7 +185,7 @@ function play(steps: readonly Step[]): void {
       bench.run(...step.operations);
     } else if (step.do === 'watch') {
       const { range, filter, previous, above, progressMs, creditBytes } = step.wanted;
-      const from = Math.max(1, model.floor) + above;
+      const from = Math.max(1, model.state.compactRevision) + above;
       watchers.push(new Watcher(step.wanted, from, model));
       bench.watch(watchers.length, { range, filter, previous, from, progressMs, creditBytes });
     } else if (step.do === 'credit') bench.watches.credit(1, step.watch + 1, step.bytes);

@@ -5,7 +5,9 @@ import type { Operation, TxnStep } from '../../../src/kv/contract/operation.ts';
 import { judge } from '../../../src/sim/linearizability/index.ts';
 import type { CommittedLog, History } from '../../../src/sim/linearizability/index.ts';
 import { isOfNode } from '../../../src/sim/linearizability/replay/node-writes.ts';
-import { SessionReplay } from '../../../src/sim/linearizability/replay/session-replay.ts';
+import { stepRequest } from '../../../src/sim/model/requests.ts';
+import { DEFAULT_CONTEXT } from '../../../src/sim/model/row.ts';
+import { atTime, EMPTY } from '../../../src/sim/model/state.ts';
 
 /** Returns one sentence for each violation. If there is none, the history is correct. */
 export function judgeHistory(history: History, log: CommittedLog): readonly string[] {
@@ -43,17 +45,16 @@ function durability(history: History, log: CommittedLog): readonly string[] {
   return complaints;
 }
 
-/** More than any scenario opens. */
-const SESSIONS_MAX = 10_000;
-
 /** Follows the log's own rule: repeated writes of a session do not count. */
 function doneIn(log: CommittedLog): readonly Operation[] {
-  const sessions = new SessionReplay(SESSIONS_MAX, () => false);
-  return log.flatMap(({ requests, clusterTimeMs, ...place }) => {
-    sessions.entryBegins(clusterTimeMs);
-    return requests
-      .filter((request, ordinal) => sessions.isDone(request, place, ordinal))
-      .map(({ operation }) => operation);
+  let state = EMPTY;
+  return log.flatMap(({ requests, clusterTimeMs, index, term }) => {
+    state = atTime(state, clusterTimeMs);
+    return requests.flatMap((request, ordinal) => {
+      const done = stepRequest(state, request, { ...DEFAULT_CONTEXT, index, term, ordinal });
+      ({ state } = done);
+      return done.isExecuted ? [request.operation] : [];
+    });
   });
 }
 

@@ -11,9 +11,11 @@
  *
  *   2,400 ms since the renewal − 800 ms without a leader − 1,000 ms TTL = 600 ms late: allowed
  */
-import type { LeaseOperation, Operation } from '../../../kv/contract/operation.ts';
+import type { Operation, Reply } from '../../../kv/contract/operation.ts';
 import type { CommittedEntry } from '../../linearizability/index.ts';
-import { LeaseReplay } from '../../linearizability/replay/lease-replay.ts';
+import { step } from '../../model/operations.ts';
+import { DEFAULT_CONTEXT } from '../../model/row.ts';
+import { atTime, EMPTY } from '../../model/state.ts';
 import { LawBroken } from '../model/law.ts';
 
 /** An entry of the log with the time at which it was first applied. */
@@ -58,26 +60,27 @@ export function checkLeaseTimes(
   calmMs: (fromMs: number, toMs: number) => number,
   behindMs: (fromMs: number, toMs: number) => number,
 ): LeaseTimes {
-  const leases = new LeaseReplay();
+  let state = EMPTY;
   const renewed = new Map<bigint, Renewed>();
   const led = new LedTime(calmMs);
   const lateMs: number[] = [];
   for (const entry of log) {
     led.committed(entry);
-    leases.entryBegins(entry.clusterTimeMs);
+    const { index, term, atMs } = entry;
+    state = atTime(state, entry.clusterTimeMs);
     for (const [ordinal, { operation }] of entry.requests.entries()) {
-      if (!isLeaseOperation(operation)) continue;
-      const ended = leases.apply(operation, { ...entry, ordinal });
-      for (const id of namedBy(operation, entry, ordinal)) {
-        const ttlMs = operation.type === 'leaseGrant' ? operation.ttlMs : renewed.get(id)?.ttlMs;
-        if (ttlMs !== undefined) renewed.set(id, { ttlMs, atMs: entry.atMs, ledMs: led.ms });
+      if (!operation.type.startsWith('lease')) continue;
+      const done = step(state, operation, { ...DEFAULT_CONTEXT, index, term, ordinal });
+      ({ state } = done);
+      for (const id of renewedBy(operation, done.reply)) {
+        const lease = state.leases.get(id);
+        if (lease !== undefined) renewed.set(id, { ttlMs: lease.ttlMs, atMs, ledMs: led.ms });
       }
-      for (const id of ended) {
+      for (const id of done.reply.type === 'leaseExpire' ? done.reply.expired : []) {
         const since = renewed.get(id);
-        renewed.delete(id);
-        if (operation.type !== 'leaseExpire' || since === undefined) continue;
-        const late = led.ms - since.ledMs - since.ttlMs - behindMs(since.atMs, entry.atMs);
-        checkLateness(id, since.ttlMs, late, entry.atMs);
+        if (since === undefined) continue;
+        const late = led.ms - since.ledMs - since.ttlMs - behindMs(since.atMs, atMs);
+        checkLateness(id, since.ttlMs, late, atMs);
         lateMs.push(late);
       }
     }
@@ -91,15 +94,10 @@ function checkLateness(id: bigint, ttlMs: number, lateMs: number, nowMs: number)
   throw new LawBroken('a lease expires on time', null, nowMs, sentence);
 }
 
-function isLeaseOperation(operation: Operation): operation is LeaseOperation {
-  return operation.type.startsWith('lease');
-}
-
 /** Returns the leases that the operation grants or renews. */
-function namedBy(operation: LeaseOperation, { index }: TimedEntry, ordinal: number): readonly bigint[] {
+function renewedBy(operation: Operation, reply: Reply): readonly bigint[] {
   if (operation.type === 'leaseRenew') return operation.ids;
-  if (operation.type !== 'leaseGrant') return [];
-  return [operation.id === 0n ? (BigInt(index) << 20n) + BigInt(ordinal) : operation.id];
+  return reply.type === 'leaseGrant' ? [reply.lease] : [];
 }
 
 /** Adds up the fault-free time, in milliseconds, in which the log shows that a leader was able to commit. */

@@ -13,7 +13,7 @@ import type { SessionLimits } from '../../../kv/index.ts';
 import type { Reply, Revision } from '../../../kv/contract/operation.ts';
 import type { StateMachine } from '../../../kv/state-machine.ts';
 import type { CommittedEntry, CommittedLog } from '../../linearizability/index.ts';
-import type { HadNoRoom } from '../../linearizability/replay/session-replay.ts';
+import type { HadNoRoom } from '../../linearizability/replay/check-replay.ts';
 import { LawBroken } from '../model/law.ts';
 import type { Request } from '../../../kv/contract/request.ts';
 

@@ -16,10 +16,9 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../../kv/contract/operation.ts';
+import { bytesText, NO_LEASE } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
 import type { Answer, ClientOperation } from './history.ts';
-import { NO_LEASE } from './history.ts';
-import { bytesText } from './text.ts';
 
 const TEXT_MAX = 40;
 
@@ -35,71 +34,47 @@ export function timeText(ms: number): string {
 }
 
 export function describeWrite(operation: Operation): string {
-  switch (operation.type) {
-    case 'put':
-      return `${operation.ticket === undefined ? 'put' : 'take a ticket'} ${bytes(operation.key)} = ${operation.value === 'keep' ? 'the present value' : bytes(operation.value)}${conditionsText(operation.conditions)}${leaseText(operation.lease)}${fenceText(operation.fence)}`;
-    case 'delete':
-      return `delete ${rangeText(operation.target)}${conditionsText(operation.conditions)}${fenceText(operation.fence)}`;
-    case 'increment':
-      return `increment ${bytes(operation.key)} by ${operation.by}${fenceText(operation.fence)}`;
-    case 'compact':
-      return `compact to ${revisionText(operation.revision)}`;
-    case 'txn':
-      return txnText(operation);
-    case 'leaseGrant':
-      return operation.id === NO_LEASE ? 'grant a lease' : `grant lease ${operation.id}`;
-    case 'leaseRenew':
-      return `renew lease ${operation.ids.join(', ')}`;
-    case 'leaseRevoke':
-      return `revoke lease ${operation.id}`;
-    case 'fenceSet':
-      return `fence ${bytes(operation.prefix)} with ${bytes(operation.line)}`;
-    case 'fenceRemove':
-      return `fence ${bytes(operation.prefix)} no more`;
-    case 'leaseExpire':
-    case 'sessionOpen':
-    case 'sessionRenew':
-    case 'sessionClose':
-    case 'sessionExpire':
-    case 'resolve':
-      return operation.type;
+  if (operation.type === 'put') {
+    const { ticket, key, value, conditions, lease, fence } = operation;
+    const what = `${bytes(key)} = ${value === 'keep' ? 'the present value' : bytes(value)}`;
+    const options = `${conditionsText(conditions)}${leaseText(lease)}${fenceText(fence)}`;
+    return `${ticket === undefined ? 'put' : 'take a ticket'} ${what}${options}`;
   }
+  if (operation.type === 'delete') {
+    return `delete ${rangeText(operation.target)}${conditionsText(operation.conditions)}${fenceText(operation.fence)}`;
+  }
+  if (operation.type === 'txn') return txnText(operation);
+  if (operation.type === 'leaseRevoke') return `revoke lease ${operation.id}`;
+  const { type, ...fields } = operation;
+  return `${type} ${fieldsText(fields)}`;
 }
 
 export function describeReply(reply: Reply): string {
-  switch (reply.type) {
-    case 'put':
-      return (
-        revisionText(reply.revision) +
-        (reply.previous === null ? '' : `, before ${recordText(reply.previous)}`)
-      );
-    case 'delete':
-      return `${reply.deleted} deleted, ${revisionText(reply.revision)}${recordsText(reply.previous)}`;
-    case 'increment':
-      return `${reply.value}, ${revisionText(reply.revision)}`;
-    case 'compact':
-      return `floor ${reply.floor}, ${revisionText(reply.revision)}`;
-    case 'txn':
-      return `${reply.succeeded ? 'did' : 'did otherwise'} (${reply.results.map(stepText).join('; ')}), ${revisionText(reply.revision)}`;
-    case 'failure':
-      return `${failureText(reply.failure)}, ${revisionText(reply.revision)}`;
-    case 'leaseGrant':
-      return `lease ${reply.lease}, ${revisionText(reply.revision)}`;
-    case 'leaseRenew':
-      return `${reply.ttlsMs.map((ttlMs) => (ttlMs === 0 ? 'gone' : `${ttlMs} ms`)).join(', ')}, ${revisionText(reply.revision)}`;
-    case 'leaseRevoke':
-      return `${reply.deleted} deleted, ${revisionText(reply.revision)}`;
-    case 'fenceRemove':
-      return `${reply.removed ? 'removed' : 'not there'}, ${revisionText(reply.revision)}`;
-    case 'fenceSet':
-    case 'leaseExpire':
-    case 'sessionOpen':
-    case 'sessionRenew':
-    case 'sessionClose':
-    case 'sessionExpire':
-    case 'resolve':
-      return `${reply.type}, ${revisionText(reply.revision)}`;
+  const revision = revisionText(reply.revision);
+  if (reply.type === 'put')
+    return reply.previous === null ? revision : `${revision}, before ${recordText(reply.previous)}`;
+  if (reply.type === 'delete') return `${reply.deleted} deleted, ${revision}${recordsText(reply.previous)}`;
+  if (reply.type === 'failure') return `${failureText(reply.failure)}, ${revision}`;
+  if (reply.type === 'txn') {
+    return `${reply.succeeded ? 'did' : 'did otherwise'} (${reply.results.map(stepText).join('; ')}), ${revision}`;
   }
+  const { type: _, revision: __, ...fields } = reply;
+  return [fieldsText(fields), revision].filter(Boolean).join(', ');
+}
+
+/** Formats the fields of any operation, response or failure in the order of their names, such as `by 2, key n0`. */
+function fieldsText(fields: object): string {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return given
+    .map(([name, value]) => `${name} ${valueText(value)}`)
+    .toSorted()
+    .join(', ');
+}
+
+function valueText(value: unknown): string {
+  if (value instanceof Uint8Array) return bytes(value);
+  if (Array.isArray(value)) return `[${value.map(valueText).join(', ')}]`;
+  return typeof value === 'object' && value !== null ? `(${fieldsText(value)})` : String(value);
 }
 
 export function describeAnswer({ revision, level, result }: Answer): string {
@@ -196,37 +171,10 @@ function conditionText(condition: Condition): string {
 }
 
 function failureText(failure: Failure): string {
-  switch (failure.code) {
-    case 'CONFLICT':
-      return `CONFLICT with ${recordText(failure.current)}`;
-    case 'NOT_A_COUNTER':
-      return failure.code;
-    case 'COUNTER_OVERFLOW':
-      return `COUNTER_OVERFLOW at ${failure.value}`;
-    case 'COMPACTED':
-      return `COMPACTED up to ${failure.floor}`;
-    case 'FUTURE_REVISION':
-      return `FUTURE_REVISION, now ${failure.revision}`;
-    case 'DUPLICATE_KEY':
-      return failure.code;
-    case 'TXN_FAILED':
-      return `TXN_FAILED at ${failure.at}: ${failureText(failure.cause)}`;
-    case 'LEASE_NOT_FOUND':
-    case 'LEASE_EXISTS':
-      return `${failure.code} of lease ${failure.lease}`;
-    case 'FENCED':
-      return `FENCED, ${failure.current === null ? 'no token holds' : `token ${failure.current} holds`}`;
-    case 'RESULT_TOO_LARGE':
-    case 'TOO_MANY_FENCES':
-    case 'TOO_MANY_LEASES':
-    case 'TOO_MANY_SESSIONS':
-    case 'SESSION_EXPIRED':
-    case 'SESSION_NOT_OWNED':
-    case 'SEQUENCE_ACKNOWLEDGED':
-    case 'RESOLVED_NEVER':
-    case 'TOO_MANY_UNACKNOWLEDGED':
-      return failure.code;
-  }
+  if (failure.code === 'CONFLICT') return `CONFLICT with ${recordText(failure.current)}`;
+  if (failure.code === 'TXN_FAILED') return `TXN_FAILED at ${failure.at}: ${failureText(failure.cause)}`;
+  const { code, ...fields } = failure;
+  return Object.keys(fields).length === 0 ? code : `${code} (${fieldsText(fields)})`;
 }
 
 function recordsText(records: readonly KvRecord[]): string {

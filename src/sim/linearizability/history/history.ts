@@ -3,16 +3,10 @@
  * operation has a call time, taken before sending, and a return time, taken after the answer. All times come from one
  * clock. The simulator, the container tests or any other program can record a history
  * (docs/linearizability-checkers.md).
- *
- * To add a kind of operation, add a variant to its union type. The compiler then shows where the checkers must handle
- * the new variant.
  */
 import type { Operation, Query, QueryResult, Reply, Revision } from '../../../kv/contract/operation.ts';
 import type { ReadLevel } from '../../../wire/messages/client-protocol.ts';
 import type { Request } from '../../../kv/contract/request.ts';
-
-/** The lease id that means "no lease". In a lease grant, it asks the cluster to choose the id. */
-export const NO_LEASE = 0n;
 
 export type History = readonly ClientOperation[];
 

@@ -1,13 +1,15 @@
 /**
  * The replay checker: checks linearizability with the help of the committed log. The log gives the order of the writes,
- * and the revision in each answer shows where that operation belongs in this order. The checker replays the log on its
- * own implementation of the store, and reports every answer that differs from the replayed answer. It takes O(n log n)
+ * and the revision in each answer shows where that operation belongs in this order. The checker replays the log on the
+ * reference model (sim/model), and reports every answer that differs from the replayed answer. It takes O(n log n)
  * time, so it can check long runs.
  *
  * The caller must pass the complete log, from the first entry until after the last operation of the history.
  */
-import type { LeaseOperation } from '../../../kv/contract/operation.ts';
+import type { Operation } from '../../../kv/contract/operation.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
+import { DEFAULT_CONTEXT } from '../../model/row.ts';
+import type { SessionLimits } from '../../model/row.ts';
 import { checkAssumptions, MalformedHistory } from '../history/assumptions.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';
@@ -19,7 +21,6 @@ import type { Placed } from './finished.ts';
 import { checkPast } from './floors.ts';
 import { answeredReads, checkContract, checkFuture } from './reads.ts';
 import type { AnsweredRead } from './reads.ts';
-import type { HadNoRoom } from './session-replay.ts';
 import { checkLogOrder, positionSeenAt, replayLog } from './slots.ts';
 import type { LeaseEnd } from './slots.ts';
 import type { Slot } from './slot.ts';
@@ -45,24 +46,25 @@ export interface ReplayOptions {
   readonly hadNoRoom?: HadNoRoom;
 }
 
-const SESSIONS_MAX = 10_000;
+/** Whether the request at this position of the log was refused with TOO_MANY_UNACKNOWLEDGED. */
+export type HadNoRoom = (index: number, ordinal: number) => boolean;
 
 export function checkReplay(
   history: History,
   log: CommittedLog,
-  { sessionsMax = SESSIONS_MAX, hadNoRoom = () => false }: ReplayOptions = {},
+  { sessionsMax = DEFAULT_CONTEXT.limits.maxSessions, hadNoRoom = () => false }: ReplayOptions = {},
 ): ReplayVerdict {
   checkAssumptions(history);
   const findings = new Findings();
   checkLogOrder(log, findings);
   const reads = answeredReads(history);
   const asked = new Set(history.map((each) => (each.type === 'write' ? each.operation.type : 'read')));
-  const isRecorded = ({ type }: LeaseOperation): boolean => asked.has(type);
-  const { slots, leaseEnds, revision } = replayLog(log, reads, findings, {
-    sessionsMax,
-    hadNoRoom,
-    isRecorded,
-  });
+  const isRecorded = ({ type }: Operation): boolean => !type.startsWith('lease') || asked.has(type);
+  const limits: SessionLimits = {
+    maxSessions: sessionsMax,
+    hasRoom: (_request, _state, { index, ordinal }) => !hadNoRoom(index, ordinal),
+  };
+  const { slots, leaseEnds, revision } = replayLog(log, reads, findings, { limits, isRecorded });
   claimAcknowledged(acknowledged(history), slots, findings);
   claimUnknown(history, slots, new Finished(placedOf(slots, reads)), findings);
   checkRealTime(placedOf(slots, reads), findings);

@@ -2,11 +2,10 @@
  * Matches each request in the log with the client operation that sent it. An acknowledged write is matched by the
  * revision in its reply. The remaining requests are matched with writes whose outcome is unknown.
  */
-import type { Operation, Reply, TxnOperation, TxnReply } from '../../../kv/contract/operation.ts';
+import type { Operation, Reply } from '../../../kv/contract/operation.ts';
+import { agreeOnReply, operationName, sameOperation } from '../history/agreement.ts';
 import { describeOperation, describeReply, describeWrite } from '../history/describe.ts';
 import type { ClientOperation, History, WriteOperation } from '../history/history.ts';
-import { notModelled } from '../history/not-modelled.ts';
-import { agreeOnReply, operationName, sameOperation } from './agreement.ts';
 import type { Finished } from './finished.ts';
 import { isOfNode } from './node-writes.ts';
 import type { Slot } from './slot.ts';
@@ -29,85 +28,17 @@ export function claimAcknowledged(
     if (slot.changed) changes.set(slot.reply.revision, slot);
     else pushTo(quiet, quietName(slot.operation, slot.reply), slot);
   }
-  const refuted: AckedWrite[] = [];
-  for (const claim of acked) {
-    const change = changes.get(claim.reply.revision) ?? null;
-    if (claimsChange(claim, change)) claimChange(claim, change, findings);
-    else if (!claimQuiet(claim, quiet)) refuted.push(claim);
-  }
-  for (const claim of refuted) refuteQuiet(claim, quiet, findings);
+  const refuted = acked.filter((claim) => !claimChange(claim, changes) && !claimQuiet(claim, quiet));
+  for (const claim of refuted) refute(claim, changes, quiet, findings);
 }
 
-function claimsChange({ write, reply }: AckedWrite, change: Slot | null): boolean {
-  const claim = changeIn(write.operation, reply);
-  if (claim !== 'maybe') return claim === 'yes';
-  return change?.owner === null && sameOperation(change.operation, write.operation);
-}
-
-type Change = 'yes' | 'no' | 'maybe';
-
-/**
- * Returns whether the write created a new revision, judging by its reply. Returns 'maybe' for an increment by 0, which
- * creates a revision only if its key did not exist.
- */
-function changeIn(asked: Operation, reply: Reply): Change {
-  switch (reply.type) {
-    case 'put':
-      return 'yes';
-    case 'delete':
-      return reply.deleted > 0 ? 'yes' : 'no';
-    case 'leaseRevoke':
-      return reply.deleted > 0 ? 'yes' : 'no';
-    case 'compact':
-    case 'failure':
-    case 'leaseGrant':
-    case 'leaseRenew':
-    case 'fenceSet':
-    case 'fenceRemove':
-      return 'no';
-    case 'increment':
-      return asked.type === 'increment' && asked.by === 0n ? 'maybe' : 'yes';
-    case 'txn':
-      return asked.type === 'txn' ? changeInTxn(asked, reply) : 'no';
-    case 'leaseExpire':
-    case 'sessionOpen':
-    case 'sessionRenew':
-    case 'sessionClose':
-    case 'sessionExpire':
-    case 'resolve':
-      return notModelled(reply.type);
-  }
-}
-
-function changeInTxn(asked: TxnOperation, { succeeded, results }: TxnReply): Change {
-  const changes = (succeeded ? asked.do : asked.otherwise).map((step, place): Change => {
-    const result = results[place];
-    if (step.type === 'get' || step.type === 'scan' || step.type === 'past') return 'no';
-    if (result === undefined || result.type === 'get' || result.type === 'scan' || result.type === 'past') {
-      return 'no';
-    }
-    return changeIn(step, result);
-  });
-  if (changes.includes('yes')) return 'yes';
-  return changes.includes('maybe') ? 'maybe' : 'no';
-}
-
-function claimChange({ write, reply }: AckedWrite, slot: Slot | null, findings: Findings): void {
-  if (slot === null) {
-    const message = `no change of the log has revision ${reply.revision}: ${describeOperation(write)}`;
-    findings.add('acknowledged is in the log', message, [write.callId]);
-  } else if (slot.owner !== null) {
-    const message = `revision ${reply.revision} was given to ${describeOperation(slot.owner)} and to ${describeOperation(write)}`;
-    findings.add('revision used once', message, [slot.owner.callId, write.callId]);
-  } else if (!sameOperation(slot.operation, write.operation)) {
-    const message = `revision ${reply.revision} is in the log ${describeWrite(slot.operation)}, to its client ${describeOperation(write)}`;
-    findings.add('acknowledged is in the log', message, [write.callId]);
-  } else {
-    slot.owner = write;
-    if (agreeOnReply(slot.reply, reply)) return;
-    const message = `the replay answers ${describeReply(slot.reply)} to ${describeOperation(write)}`;
-    findings.add('reply as replayed', message, [write.callId]);
-  }
+/** Matches an acknowledged write with the request that created its revision. Returns false if they differ. */
+function claimChange({ write, reply }: AckedWrite, changes: ReadonlyMap<number, Slot>): boolean {
+  const slot = changes.get(reply.revision);
+  if (slot?.owner !== null || !sameOperation(slot.operation, write.operation)) return false;
+  if (!agreeOnReply(slot.reply, reply)) return false;
+  slot.owner = write;
+  return true;
 }
 
 /**
@@ -125,23 +56,32 @@ function claimQuiet({ write, reply }: AckedWrite, quiet: ReadonlyMap<string, Slo
 }
 
 /**
- * Reports a violation for a write that created no revision and whose reply matches no request in the log. Call this
- * after all other acknowledged writes are matched, so that one wrong reply causes only one violation.
+ * Reports a violation for a write whose reply matches no request in the log. Call this after all other acknowledged
+ * writes are matched, so that one wrong reply causes only one violation.
  */
-function refuteQuiet(
+function refute(
   { write, reply }: AckedWrite,
+  changes: ReadonlyMap<number, Slot>,
   quiet: ReadonlyMap<string, Slot[]>,
   findings: Findings,
 ): void {
-  const slot = quiet.get(quietName(write.operation, reply))?.shift();
-  if (slot === undefined) {
-    const message = `at revision ${reply.revision} the log has no such request without effect`;
-    findings.add('acknowledged is in the log', `${message}: ${describeOperation(write)}`, [write.callId]);
-    return;
+  const own = describeOperation(write);
+  const change = changes.get(reply.revision);
+  const isOwnChange = change?.owner === null && sameOperation(change.operation, write.operation);
+  const slot = isOwnChange ? change : quiet.get(quietName(write.operation, reply))?.shift();
+  if (slot !== undefined) {
+    slot.owner = write;
+    findings.add('reply as replayed', `the replay answers ${describeReply(slot.reply)} to ${own}`, [
+      write.callId,
+    ]);
+  } else if (change?.owner && change.reply.type === reply.type) {
+    const message = `revision ${reply.revision} was given to ${describeOperation(change.owner)} and to ${own}`;
+    findings.add('revision used once', message, [change.owner.callId, write.callId]);
+  } else {
+    const other = change === undefined ? '' : `, which was created by ${describeWrite(change.operation)}`;
+    const message = `the log has no such request at revision ${reply.revision}${other}: ${own}`;
+    findings.add('acknowledged is in the log', message, [write.callId]);
   }
-  slot.owner = write;
-  const message = `the replay answers ${describeReply(slot.reply)} to ${describeOperation(write)}`;
-  findings.add('reply as replayed', message, [write.callId]);
 }
 
 /**

@@ -1,14 +1,16 @@
 /** Checks each answered read: its data must match the replayed log, and its level and revision must be as requested. */
-import type { Revision } from '../../../kv/contract/operation.ts';
+import type { Query, QueryResult, Revision } from '../../../kv/contract/operation.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';
+import { step } from '../../model/operations.ts';
+import { DEFAULT_CONTEXT } from '../../model/row.ts';
+import type { State } from '../../model/state.ts';
+import { agreeOnRead, agreeOnReply, asQueryResult } from '../history/agreement.ts';
 import { MalformedHistory } from '../history/assumptions.ts';
 import { describeOperation } from '../history/describe.ts';
 import { UNSTATED } from '../history/history.ts';
 import type { Answer, History, ReadOperation } from '../history/history.ts';
 import { notModelled } from '../history/not-modelled.ts';
-import { agreeOnAnswer } from './agreement.ts';
 import { lowerBoundOf } from './lower-bound.ts';
-import type { Replay } from './replay.ts';
 import type { Slot } from './slot.ts';
 import type { Findings } from './violation.ts';
 
@@ -45,13 +47,22 @@ function shownRevision({ query }: ReadOperation, { result, revision }: Answer): 
 }
 
 /**
- * Reports a violation if the read's result differs from the replayed state. The caller must have advanced `replay` to
+ * Reports a violation if the read's result differs from the replayed state. The caller must have advanced `state` to
  * the revision that was read (`shown`).
  */
-export function compareRead(replay: Replay, { read, answer, shown }: AnsweredRead, findings: Findings): void {
-  if (shown === replay.revision && agreeOnAnswer(replay, read.query, answer.result)) return;
+export function compareRead(state: State, { read, answer, shown }: AnsweredRead, findings: Findings): void {
+  if (shown === state.revision && agreeOnQuery(state, read.query, answer.result)) return;
   const message = `at revision ${shown} the log has something else: ${describeOperation(read)}`;
   findings.add('read as replayed', message, [read.callId]);
+}
+
+function agreeOnQuery(state: State, query: Query, told: QueryResult): boolean {
+  if (query.type !== 'txn') return agreeOnRead(state.records, query, told);
+  // The checker has to trust the compact revision in a COMPACTED error: a compaction creates no revision, so the log
+  // does not show whether it ran before or after the read. floors.ts checks that some compaction really set this value.
+  const cause = told.type === 'failure' && told.failure.code === 'TXN_FAILED' ? told.failure.cause : null;
+  const compactRevision = cause?.code === 'COMPACTED' ? cause.floor : state.compactRevision;
+  return agreeOnReply(asQueryResult(step({ ...state, compactRevision }, query, DEFAULT_CONTEXT).reply), told);
 }
 
 export function checkContract({ read, answer }: AnsweredRead, findings: Findings): void {

@@ -1,11 +1,12 @@
 /** Replays the committed log to compute each request's expected reply and its position in the linearization order. */
-import type { LeaseOperation, Operation, Revision } from '../../../kv/contract/operation.ts';
+import type { Operation, Reply, Revision } from '../../../kv/contract/operation.ts';
+import type { Request } from '../../../kv/contract/request.ts';
+import { stepRequest } from '../../model/requests.ts';
+import type { SessionLimits } from '../../model/row.ts';
+import { atTime, EMPTY } from '../../model/state.ts';
 import type { CommittedLog } from '../history/history.ts';
 import { compareRead } from './reads.ts';
 import type { AnsweredRead } from './reads.ts';
-import { Replay } from './replay.ts';
-import type { Ended } from './replay.ts';
-import { type HadNoRoom, SessionReplay } from './session-replay.ts';
 import type { Slot } from './slot.ts';
 import type { Findings } from './violation.ts';
 
@@ -22,12 +23,14 @@ export interface Replayed {
 }
 
 export interface ReplayOptions {
-  readonly sessionsMax: number;
-  readonly hadNoRoom: HadNoRoom;
-  readonly isRecorded: (operation: LeaseOperation) => boolean;
+  readonly limits: SessionLimits;
+  readonly isRecorded: (operation: Operation) => boolean;
 }
 
-export interface LeaseEnd extends Ended {
+/** A lease that was revoked or has expired, and the number of keys that were deleted with it. */
+export interface LeaseEnd {
+  readonly lease: bigint;
+  readonly deleted: number;
   readonly position: number;
   readonly revision: Revision;
 }
@@ -58,50 +61,38 @@ export function replayLog(
   log: CommittedLog,
   reads: readonly AnsweredRead[],
   findings: Findings,
-  { sessionsMax, hadNoRoom, isRecorded }: ReplayOptions,
+  { limits, isRecorded }: ReplayOptions,
 ): Replayed {
-  const replay = new Replay();
+  let state = EMPTY;
   const slots: Slot[] = [];
   const leaseEnds: LeaseEnd[] = [];
   const due = reads.filter(({ shown }) => shown !== null).toSorted((a, b) => shownBy(a) - shownBy(b));
   let compared = 0;
   const compareUpTo = (revision: number): void => {
     for (let read = due[compared]; read !== undefined && shownBy(read) <= revision; read = due[compared]) {
-      compareRead(replay, read, findings);
+      compareRead(state, read, findings);
       compared += 1;
     }
   };
-  const sessions = new SessionReplay(sessionsMax, hadNoRoom);
   for (const { index, term, clusterTimeMs, requests } of log) {
-    sessions.entryBegins(clusterTimeMs);
-    replay.leases.entryBegins(clusterTimeMs);
-    for (const [ordinal, request] of requests.entries()) {
-      const before = replay.revision;
-      // Check the reads that were served at the current revision, before the next request changes the state.
-      compareUpTo(before);
-      const { operation } = request;
-      if (!sessions.isDone(request, { index, term }, ordinal)) continue;
-      if (isLease(operation)) {
-        for (const single of oneByOne(operation)) {
-          compareUpTo(replay.revision);
-          const { ended, reply } = replay.applyLease(single, { index, term, ordinal });
-          if (reply !== null && isRecorded(single)) {
-            slots.push(slotOf({ index, ordinal, operation: single, reply }, before));
-            continue;
-          }
-          const { revision } = replay;
-          const position = positionOfChange(revision);
-          const visible = ended.filter(({ deleted }) => deleted > 0);
-          leaseEnds.push(...visible.map((each) => ({ ...each, revision, position })));
-        }
-        continue;
+    state = atTime(state, clusterTimeMs);
+    for (const [ordinal, whole] of requests.entries()) {
+      for (const request of oneByOne(whole)) {
+        const before = state.revision;
+        // Check the reads that were served at the current revision, before the next request changes the state.
+        compareUpTo(before);
+        const done = stepRequest(state, request, { index, term, ordinal, limits });
+        ({ state } = done);
+        if (!done.isExecuted) continue;
+        const { operation } = request;
+        if (isRecorded(operation))
+          slots.push(slotOf({ index, ordinal, operation, reply: done.reply }, before));
+        else leaseEnds.push(...leaseEndsBy(operation, done.reply));
       }
-      const reply = replay.apply(operation);
-      slots.push(slotOf({ index, ordinal, operation, reply }, before));
     }
   }
   compareUpTo(Infinity);
-  return { slots, leaseEnds, revision: replay.revision };
+  return { slots, leaseEnds, revision: state.revision };
 }
 
 /**
@@ -115,17 +106,23 @@ function slotOf(done: Pick<Slot, 'index' | 'ordinal' | 'operation' | 'reply'>, b
   return { ...done, position, changed, owner: null };
 }
 
-function isLease(operation: Operation): operation is LeaseOperation {
-  return operation.type.startsWith('lease');
+/** Returns the end of a lease, if the request ended one and deleted keys with it. */
+function leaseEndsBy(operation: Operation, reply: Reply): readonly LeaseEnd[] {
+  if ((reply.type !== 'leaseRevoke' && reply.type !== 'leaseExpire') || reply.deleted === 0) return [];
+  const { deleted, revision } = reply;
+  const leases =
+    operation.type === 'leaseRevoke' ? [operation.id] : reply.type === 'leaseExpire' ? reply.expired : [];
+  return leases.map((lease) => ({ lease, deleted, revision, position: positionOfChange(revision) }));
 }
 
 /**
- * Splits an expiry of several leases into one operation for each lease. Each lease's expiry can create its own
+ * Splits an expiry of several leases into one request for each lease. Each lease's expiry can create its own
  * revision, and reads may have seen any of these revisions.
  */
-function oneByOne(operation: LeaseOperation): readonly LeaseOperation[] {
-  if (operation.type !== 'leaseExpire') return [operation];
-  return operation.ids.map((id) => ({ ...operation, ids: [id] }));
+function oneByOne(request: Request): readonly Request[] {
+  const { operation } = request;
+  if (operation.type !== 'leaseExpire') return [request];
+  return operation.ids.map((id) => ({ ...request, operation: { ...operation, ids: [id] } }));
 }
 
 function shownBy({ shown }: AnsweredRead): number {

@@ -12,13 +12,19 @@ import type {
   TxnStep,
 } from '../../../kv/contract/operation.ts';
 import type { RandomStream } from '../../kernel/random.ts';
-import { anyKey, anyRange, bytes, counter, drawGet, drawScan, one, register } from './keys.ts';
+import { generatorsOn } from '../../model/operations.ts';
+import type { Source } from '../../model/row.ts';
+import { anyKey, anyRange, bytes, drawGet, drawScan, one } from './keys.ts';
 import type { Seen } from './memory.ts';
 import { drawPast } from './past.ts';
+import { pickWeighted, sourceOf } from './writes.ts';
 
 const DEPTH_MAX = 3;
 const OPERATORS = ['=', '!=', '<', '>'] as const;
 const OPERANDS = ['value', 'value', 'version', 'createRevision', 'modRevision', 'lease'] as const;
+
+/** The kinds of steps: the writes from the table of operations, a read, and a nested transaction. */
+const STEPS = [...generatorsOn('txn'), { weight: 20, kind: 'read' }, { weight: 10, kind: 'txn' }] as const;
 
 /** Two contradictory conditions, with which a put always fails. */
 const IMPOSSIBLE: readonly Condition[] = [{ type: 'absent' }, { type: 'present' }];
@@ -30,13 +36,16 @@ export function drawAnyTxn(draws: RandomStream, seen: Seen, unique: string): Txn
 class Draft {
   readonly #draws: RandomStream;
   readonly #seen: Seen;
-  readonly #unique: string;
-  #values = 0;
+  readonly #source: Source;
 
   constructor(draws: RandomStream, seen: Seen, unique: string) {
     this.#draws = draws;
     this.#seen = seen;
-    this.#unique = unique;
+    let values = 0;
+    this.#source = sourceOf(draws, seen, () => {
+      values += 1;
+      return `${unique}.${values}`;
+    });
   }
 
   txn(depth: number): TxnOperation {
@@ -48,7 +57,7 @@ class Draft {
     if (this.#draws.chance(30)) return this.#several(0, 2, () => this.#read());
     const steps = this.#several(1, 3, () => this.#step(depth));
     // Sometimes append a put that must fail, to test that the earlier steps are rolled back.
-    return this.#draws.chance(20) ? [...steps, this.#put(anyKey(this.#draws), IMPOSSIBLE)] : steps;
+    return this.#draws.chance(20) ? [...steps, this.#failingPut()] : steps;
   }
 
   #several<Item>(least: number, most: number, draw: () => Item): readonly Item[] {
@@ -56,14 +65,9 @@ class Draft {
   }
 
   #step(depth: number): TxnStep {
-    const draws = this.#draws;
-    const kind = draws.below(100);
-    if (kind < 30) return this.#put(this.#dataKey(), []);
-    if (kind < 38) return this.#put(this.#dataKey(), [{ type: draws.pick(['absent', 'present']) }]);
-    if (kind < 58) return this.#remove();
-    if (kind < 70) return this.#increment();
-    if (kind < 90 || depth === DEPTH_MAX) return this.#read();
-    return this.txn(depth + 1);
+    const choice = pickWeighted(this.#draws, STEPS);
+    if ('draw' in choice) return choice.draw(this.#source);
+    return choice.kind === 'read' || depth === DEPTH_MAX ? this.#read() : this.txn(depth + 1);
   }
 
   #read(): TxnStep {
@@ -72,29 +76,9 @@ class Draft {
     return kind < 70 ? drawScan(this.#draws) : drawPast(this.#draws, this.#seen);
   }
 
-  /** Draws a key for a put of a string value. Counter keys are excluded, because their values must remain numeric. */
-  #dataKey(): string {
-    const key = anyKey(this.#draws);
-    return key.startsWith('n') ? register(this.#draws) : key;
-  }
-
-  #put(key: string, conditions: readonly Condition[]): TxnStep {
-    this.#values += 1;
-    const value = bytes(`${this.#unique}.${this.#values}`);
-    return { type: 'put', key: bytes(key), value, conditions, returnPrevious: this.#draws.chance(30) };
-  }
-
-  #remove(): TxnStep {
-    const target = this.#draws.chance(15) ? anyRange(this.#draws) : one(anyKey(this.#draws));
-    return { type: 'delete', target, conditions: [], returnPrevious: this.#draws.chance(50) };
-  }
-
-  /**
-   * Draws an increment. One in ten targets a key that usually holds text instead of a number, so that the step fails.
-   */
-  #increment(): TxnStep {
-    const key = this.#draws.chance(10) ? register(this.#draws) : counter(this.#draws);
-    return { type: 'increment', key: bytes(key), by: BigInt(this.#draws.between(-1, 2)) };
+  #failingPut(): TxnStep {
+    const [key, value] = [this.#source.key('any'), this.#source.value()];
+    return { type: 'put', key, value, conditions: IMPOSSIBLE, returnPrevious: this.#draws.chance(30) };
   }
 
   #compare(): Compare {

@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { checkBlackBox, checkReplay, judge } from '../../../../src/sim/linearizability/index.ts';
 import type { History } from '../../../../src/sim/linearizability/index.ts';
 import { leaseEnds } from '../../../../src/sim/linearizability/lease-ends.ts';
-import { keyspaceCall } from '../../../../src/sim/linearizability/models/keyspace-calls.ts';
-import { isThere, withEnded } from '../../../../src/sim/linearizability/models/keyspace-state.ts';
-import { keyspaceModel } from '../../../../src/sim/linearizability/models/keyspace.ts';
+import { storeCall, storeModel } from '../../../../src/sim/linearizability/models/store.ts';
+import type { StoreModel } from '../../../../src/sim/linearizability/models/store.ts';
+import { withoutLease } from '../../../../src/sim/model/leases.ts';
 import { isLinearizable } from '../../../support/histories/brute-force.ts';
 import {
   anyExecution,
@@ -80,8 +80,9 @@ function triedAllOrders(history: History): boolean {
   const calls = [...history, ...leaseEnds(history)].flatMap((operation) => {
     const { type, outcome } = operation;
     const ordered = type === 'write' || (outcome.type === 'ok' && outcome.output.level === 'linearizable');
-    const call = ordered && outcome.type !== 'failed' ? keyspaceCall(operation, KEYS) : null;
-    return call === null ? [] : [call];
+    const isOfPast =
+      type === 'write' ? operation.operation.type === 'compact' : operation.query.type === 'past';
+    return ordered && !isOfPast && outcome.type !== 'failed' ? [storeCall(operation)] : [];
   });
   return isLinearizable(withEndsInSight(), calls);
 }
@@ -90,18 +91,18 @@ function triedAllOrders(history: History): boolean {
  * A model in which leases end only by calls, even without keys. Otherwise the search determines a lease's end only if
  * it matters.
  */
-function withEndsInSight(): ReturnType<typeof keyspaceModel> {
-  const leases = LEASES.map((id) => ({ id, granted: false }));
-  const model = keyspaceModel(KEYS, leases);
+function withEndsInSight(): StoreModel {
+  const model = storeModel({ keys: KEYS, leases: LEASES, granted: new Set() });
   return {
     ...model,
     answered(state, input, output) {
       const after = model.answered(state, input, output);
-      return after?.leases.gone === state.leases.gone ? after : null;
+      return after?.leases.size === state.leases.size ? after : null;
     },
     unheard(state, input) {
-      if (input.type !== 'leaseRevoke') return model.unheard(state, input);
-      return isThere(state, input.lease) ? withEnded(state, input.lease) : null;
+      const { call } = input;
+      if (call.type === 'read' || call.operation.type !== 'leaseRevoke') return model.unheard(state, input);
+      return state.leases.has(call.operation.id) ? withoutLease(state, call.operation.id) : null;
     },
   };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Operation, PutOperation } from '../../../../src/kv/contract/operation.ts';
-import { sameOperation } from '../../../../src/sim/linearizability/replay/agreement.ts';
+import { sameOperation } from '../../../../src/sim/linearizability/history/agreement.ts';
 import { bytes } from '../../kv/store.ts';
 
 const plain = {

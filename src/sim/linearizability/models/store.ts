@@ -1,0 +1,292 @@
+/**
+ * Lets the linearizability search use the reference model of the store (sim/model). The search sees only one group of
+ * keys and does not rely on the order of revisions, so its states are incomplete:
+ *
+ * - **The store's revision** is taken from each response, and serves only as the label of a change.
+ * - **A write without a response** gives its records the revision `UNKNOWN`. The search guesses the result of a
+ *   comparison with it. It learns the number from the first response that shows it, and later ones must agree.
+ * - **Earlier revisions** are missing, so a transaction's read of one may have any result.
+ * - **A lease without keys** ends when a response first reports that it is gone. Its end changes no key, so the search
+ *   does not treat it as an operation.
+ *
+ *   put answered with revision 7   modified 7, created 7, version 1
+ *   put without a response         modified ?, created 7, version 2
+ *   get returns modRevision 9      modified 9: all later responses must agree
+ */
+import type {
+  Compare,
+  Failure,
+  KvRecord,
+  Operation,
+  PastResult,
+  QueryResult,
+  Reply,
+  Revision,
+  StepFailure,
+} from '../../../kv/contract/operation.ts';
+import { recordsOfLease, withLease, withoutLease } from '../../model/leases.ts';
+import { step } from '../../model/operations.ts';
+import { DEFAULT_CONTEXT, UNKNOWN } from '../../model/row.ts';
+import type { Oracle, RevisionField } from '../../model/row.ts';
+import { bytesText, EMPTY, NO_LEASE } from '../../model/state.ts';
+import type { State } from '../../model/state.ts';
+import { agreeOnRead, agreeOnReply, ANY_PAST, asQueryResult } from '../history/agreement.ts';
+import type { Learn } from '../history/agreement.ts';
+import { UNSTATED } from '../history/history.ts';
+import type { ClientOperation } from '../history/history.ts';
+import type { Model, TimedCall } from './model.ts';
+
+export interface StoreInput {
+  readonly call: ClientOperation;
+  /** For a write with an unknown outcome: the response that it got according to the log, if there is a log. */
+  readonly replayed: Reply | undefined;
+}
+
+/** The response is part of the input's `call`. */
+export type StoreModel = Model<StoreInput, null, State>;
+
+export function storeCall(call: ClientOperation, replayed?: Reply): TimedCall<StoreInput, null> {
+  const { callMs, returnMs, outcome } = call;
+  return { callMs, returnMs, input: { call, replayed }, heard: outcome.type === 'ok' ? HEARD : null };
+}
+
+const HEARD = { output: null };
+
+export interface Scope {
+  /** The keys and leases that a report describes. */
+  readonly keys: readonly string[];
+  readonly leases: readonly bigint[];
+  /** The leases whose grant is in the history. All others exist from the start. */
+  readonly granted: ReadonlySet<bigint | null>;
+}
+
+export function storeModel(scope: Scope): StoreModel {
+  const older = scope.leases.filter((id) => !scope.granted.has(id));
+  return {
+    initial: older.reduce((state, id) => withLease(state, id, UNKNOWN), EMPTY),
+    answered: (state, { call }) => answered(state, call),
+    unheard(state, { call, replayed }) {
+      if (call.type === 'read') return null;
+      return replayed === undefined
+        ? unheard(state, call.operation)
+        : written(state, call.operation, replayed);
+    },
+    identity: identities(),
+    describe: (state) => describeState(scope, state),
+  };
+}
+
+function answered(state: State, call: ClientOperation): State | null {
+  if (call.outcome.type !== 'ok') return null;
+  if (call.type === 'write') return written(state, call.operation, call.outcome.output);
+  const { revision, result } = call.outcome.output;
+  if (call.query.type === 'txn')
+    return explained(state, call.query, result, revision === UNSTATED ? UNKNOWN : revision);
+  const guesses = new Guesses(null);
+  return agreeOnRead(state.records, call.query, result, guesses.learn) ? guesses.appliedTo(state) : null;
+}
+
+/** Returns the state after a write that got the response `told`; null if that response is impossible. */
+function written(before: State, asked: Operation, told: Reply): State | null {
+  const failure = failureIn(told);
+  // The model has no quota of leases.
+  if (asked.type === 'leaseGrant' && failure?.code === 'TOO_MANY_LEASES') return before;
+  const state = missingLeases(asked, told).reduce(withoutUnusedLease, before);
+  const operation = withKnownFields(asked, told);
+  if (told.revision === UNSTATED) return explained(state, operation, told, UNKNOWN - 1);
+  // The response has either a new revision or, if nothing changed, the store's current one.
+  const changed = failure === null ? explained(state, operation, told, told.revision - 1) : null;
+  return changed ?? explained(state, operation, told, told.revision);
+}
+
+/** Runs the operation at `revision` with all guesses. Returns the first state whose response agrees with `told`. */
+function explained(
+  state: State,
+  operation: Operation,
+  told: Reply | QueryResult,
+  revision: Revision,
+): State | null {
+  const guesses = new Guesses(failureIn(told));
+  do {
+    const done = step({ ...state, revision }, operation, { ...DEFAULT_CONTEXT, oracle: guesses });
+    const expected = 'revision' in told ? done.reply : asQueryResult(done.reply);
+    const after = agreeOnReply(expected, told, guesses.learn) ? guesses.appliedTo(done.state) : null;
+    if (after !== null) return after;
+  } while (guesses.next());
+  return null;
+}
+
+/**
+ * Applies a write whose outcome is unknown, with the first guesses that let it change something. Returns null if there
+ * are none. The search also tries to leave the write out, which covers the guesses with which it fails.
+ */
+function unheard(state: State, asked: Operation): State | null {
+  if (asked.type === 'leaseGrant' && asked.id === NO_LEASE) return null;
+  const operation = withKnownFields(asked, null);
+  const guesses = new Guesses(null);
+  do {
+    const context = { ...DEFAULT_CONTEXT, oracle: guesses };
+    const { state: after } = step({ ...state, revision: UNKNOWN - 1 }, operation, context);
+    const isChanged =
+      after.records !== state.records ||
+      after.leases.size > state.leases.size ||
+      fencesText(after) !== fencesText(state);
+    if (isChanged) return guesses.appliedTo(after);
+  } while (guesses.next());
+  return null;
+}
+
+/** Completes a grant with the id that the cluster chose, and marks a time to live that was not recorded. */
+function withKnownFields(operation: Operation, told: Reply | null): Operation {
+  if (operation.type !== 'leaseGrant') return operation;
+  const id = operation.id === NO_LEASE && told?.type === 'leaseGrant' ? told.lease : operation.id;
+  return { ...operation, id, ttlMs: operation.ttlMs === UNSTATED ? UNKNOWN : operation.ttlMs };
+}
+
+/** Returns the leases that, according to the response, did not exist before the operation. */
+function missingLeases(operation: Operation, told: Reply): readonly bigint[] {
+  if (told.type === 'leaseGrant') return [told.lease];
+  if (operation.type === 'leaseRenew' && told.type === 'leaseRenew') {
+    return operation.ids.filter((_, at) => told.ttlsMs[at] === 0);
+  }
+  const failure = failureIn(told);
+  return failure?.code === 'LEASE_NOT_FOUND' ? [failure.lease] : [];
+}
+
+function withoutUnusedLease(state: State, id: bigint): State {
+  return recordsOfLease(state, id).length === 0 ? withoutLease(state, id) : state;
+}
+
+/** Returns the failure of a response; for a transaction, the failure of its step. */
+function failureIn(told: Reply | QueryResult): Failure | null {
+  if (told.type !== 'failure') return null;
+  return told.failure.code === 'TXN_FAILED' ? told.failure.cause : told.failure;
+}
+
+/** An unknown revision of a record, and the number that it must be. */
+interface Fact {
+  readonly record: Pick<KvRecord, 'key' | 'version'>;
+  readonly field: RevisionField;
+  readonly revision: Revision;
+}
+
+/**
+ * Guesses the answers to the model's questions during one operation. The first run answers every question with yes, and
+ * `next` steps through all other sequences of answers. With a log, revisions are known and there are few questions.
+ */
+class Guesses implements Oracle {
+  readonly #failure: Failure | null;
+  readonly #answers: boolean[] = [];
+  #asked = 0;
+  #facts: Fact[] = [];
+
+  /** `failure` is the failure that the client received, if any. */
+  constructor(failure: Failure | null) {
+    this.#failure = failure;
+  }
+
+  compare(record: KvRecord, field: RevisionField, operator: Compare['operator'], revision: number): boolean {
+    const holds = this.#guess();
+    if (operator === (holds ? '=' : '!=')) this.#facts.push({ record, field, revision });
+    return holds;
+  }
+
+  past(): PastResult | StepFailure {
+    const failure = this.#failure;
+    if (failure?.code !== 'COMPACTED' && failure?.code !== 'FUTURE_REVISION') return ANY_PAST;
+    return this.#guess() ? failure : ANY_PAST;
+  }
+
+  readonly learn: Learn = ({ key, version }, field, revision) => {
+    if (!(key instanceof Uint8Array) || typeof version !== 'number') return;
+    if (field !== 'createRevision' && field !== 'modRevision') return;
+    this.#facts.push({ record: { key, version }, field, revision });
+  };
+
+  /** Prepares the next run. Returns false if all sequences of answers were tried. */
+  next(): boolean {
+    const lastYes = this.#answers.lastIndexOf(true);
+    if (lastYes < 0) return false;
+    this.#answers.splice(lastYes, Infinity, false);
+    this.#asked = 0;
+    this.#facts = [];
+    return true;
+  }
+
+  /** Fills in the revisions that this run has revealed. Returns null if they contradict each other. */
+  appliedTo(state: State): State | null {
+    let { records } = state;
+    for (const { record, field, revision } of this.#facts) {
+      const key = bytesText(record.key);
+      // At version 1 both revisions are equal, so each determines the other.
+      for (const name of record.version === 1 ? BOTH_FIELDS : [field]) {
+        const current = records.get(key);
+        // The operation itself may have deleted or replaced the record.
+        if (current === undefined || (name === 'modRevision' && current.version !== record.version)) continue;
+        if (current[name] !== UNKNOWN && current[name] !== revision) return null;
+        records = records.with(key, { ...current, [name]: revision });
+      }
+    }
+    return records === state.records ? state : { ...state, records };
+  }
+
+  #guess(): boolean {
+    if (this.#asked === this.#answers.length) this.#answers.push(true);
+    this.#asked += 1;
+    return this.#answers[this.#asked - 1] === true;
+  }
+}
+
+const BOTH_FIELDS: readonly RevisionField[] = ['createRevision', 'modRevision'];
+
+/**
+ * Returns a function that gives each state a text, which is equal exactly for states with equal records, leases and
+ * fences. The text lists a number for each record, so that its length does not depend on the values.
+ */
+function identities(): (state: State) => string {
+  const byContent = new Map<string, number>();
+  const byRecord = new WeakMap<KvRecord, number>();
+  const numberOf = (record: KvRecord): number => {
+    let number = byRecord.get(record);
+    if (number !== undefined) return number;
+    const { key, value, createRevision, modRevision, version, lease } = record;
+    const content = `${modRevision} ${createRevision} ${version} ${lease} ${key.length} ${bytesText(key)}${bytesText(value)}`;
+    number = byContent.get(content) ?? byContent.size;
+    byContent.set(content, number);
+    byRecord.set(record, number);
+    return number;
+  };
+  // Most calls are reads, which leave the records as they are.
+  let last = { state: EMPTY, text: '||' };
+  return (state) => {
+    const { records, leases, fences } = state;
+    if (records === last.state.records && leases === last.state.leases && fences === last.state.fences)
+      return last.text;
+    const leasesText = leases.values().map(({ id, ttlMs }) => `${id}:${ttlMs}`);
+    last = {
+      state,
+      text: `${records.values().map(numberOf).join(' ')}|${leasesText.join(' ')}|${fencesText(state)}`,
+    };
+    return last.text;
+  };
+}
+
+function fencesText({ fences }: State): string {
+  return fences.size === 0 ? '' : JSON.stringify([...fences].toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+function describeState({ keys, leases }: Scope, state: State): string {
+  const all = new Set([...keys, ...state.records.values().map(({ key }) => bytesText(key))]);
+  return [
+    ...[...all].toSorted().map((key) => `${key} ${describeRecord(state.records.get(key))}`),
+    ...leases.filter((id) => !state.leases.has(id)).map((id) => `there is no lease ${id}`),
+    ...[...state.fences].map(([prefix, line]) => `${prefix} is fenced with ${line}`),
+  ].join(', ');
+}
+
+function describeRecord(record: KvRecord | undefined): string {
+  if (record === undefined) return 'is absent';
+  const revision = record.modRevision === UNKNOWN ? 'an unknown revision' : `revision ${record.modRevision}`;
+  const lease = record.lease === NO_LEASE ? '' : `, lease ${record.lease}`;
+  return `= ${JSON.stringify(bytesText(record.value))} (version ${record.version}, ${revision}${lease})`;
+}

@@ -1,0 +1,202 @@
+/**
+ * The table of the reference model: for each operation, what it does to the state and how simulated clients draw it.
+ * A missing row does not compile.
+ *
+ * A new write with a `key` needs only its row here. The checkers, transactions, fencing and the workload take the rest
+ * from the row and from the operation's fields. Write `step` from the documentation, not from the code in src/kv.
+ */
+import type {
+  Bytes,
+  Condition,
+  Failure,
+  KeyRange,
+  Operation,
+  WriteOperation,
+} from '../../kv/contract/operation.ts';
+import { checkFence, FENCE_ROWS, withSequentialKey } from './fences.ts';
+import { LEASE_ROWS } from './leases.ts';
+import { meets } from './reads.ts';
+import type { Context, WriteGenerator, Name, Operations, Outcome, Result, Rows, Source } from './row.ts';
+import { SESSION_ROWS } from './sessions.ts';
+import { bytesText, find, list, NO_LEASE, textBytes, withoutRecords, withRecord } from './state.ts';
+import type { State } from './state.ts';
+import { runTxn } from './txn.ts';
+
+const MODEL: Rows<Name> = {
+  put: {
+    step(before, { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE }, context) {
+      const current = find(before.records, key);
+      if (!meets(current, conditions, context)) return { code: 'CONFLICT', current };
+      const lease = wanted === 'keep' ? (current?.lease ?? NO_LEASE) : wanted;
+      if (lease !== NO_LEASE && !before.leases.has(lease)) return { code: 'LEASE_NOT_FOUND', lease };
+      const value = given === 'keep' ? current?.value : given;
+      if (value === undefined) return { code: 'CONFLICT', current };
+      const state = withRecord(before, key, value, lease);
+      return {
+        state,
+        reply: { type: 'put', revision: state.revision, previous: returnPrevious ? current : null },
+      };
+    },
+    workload: [
+      { on: 'registers', weight: 14, draw: (source) => drawPut(source, source.key('register'), []) },
+      {
+        on: 'registers',
+        weight: 16,
+        draw(source) {
+          const key = source.key('register');
+          return drawPut(source, key, [source.condition(key)]);
+        },
+      },
+      { on: 'set', weight: 8, draw: (source) => drawPut(source, source.key('member'), []) },
+      { on: 'txn', weight: 30, draw: (source) => drawPut(source, source.key('text'), []) },
+      {
+        on: 'txn',
+        weight: 8,
+        draw: (source) =>
+          drawPut(source, source.key('text'), [{ type: source.random.pick(['absent', 'present']) }]),
+      },
+    ],
+  },
+
+  delete: {
+    step(before, { target, conditions, returnPrevious }, context) {
+      // Conditions apply only to single keys, so a range delete with conditions always fails.
+      if (target.end !== null && conditions.length > 0) return { code: 'CONFLICT', current: null };
+      const found = list(before.records, target);
+      const current = found[0] ?? null;
+      if (!meets(current, conditions, context)) return { code: 'CONFLICT', current };
+      const state = withoutRecords(before, found);
+      const previous = returnPrevious ? found : [];
+      return { state, reply: { type: 'delete', revision: state.revision, deleted: found.length, previous } };
+    },
+    workload: [
+      {
+        on: 'registers',
+        weight: 4,
+        draw(source) {
+          const key = source.key('register');
+          return drawDelete(source, one(key), source.random.chance(50) ? [] : [source.condition(key)]);
+        },
+      },
+      { on: 'set', weight: 3, draw: (source) => drawDelete(source, one(source.key('member')), []) },
+      { on: 'set', weight: 1, draw: (source) => drawDelete(source, source.set, []) },
+      {
+        on: 'txn',
+        weight: 20,
+        draw(source) {
+          const target = source.random.chance(15) ? source.range() : one(source.key('any'));
+          return { type: 'delete', target, conditions: [], returnPrevious: source.random.chance(50) };
+        },
+      },
+    ],
+  },
+
+  increment: {
+    step(before, { key, by }) {
+      const current = find(before.records, key);
+      const number = current === null ? 0n : counterOf(bytesText(current.value));
+      if (number === null) return { code: 'NOT_A_COUNTER' };
+      const value = number + by;
+      if (!isInt64(value)) return { code: 'COUNTER_OVERFLOW', value: number };
+      const isChange = current === null || by !== 0n;
+      const state = isChange
+        ? withRecord(before, key, textBytes(String(value)), current?.lease ?? NO_LEASE)
+        : before;
+      return { state, reply: { type: 'increment', revision: state.revision, value } };
+    },
+    workload: [
+      {
+        on: 'counters',
+        weight: 12,
+        draw: (source) => ({
+          type: 'increment',
+          key: source.key('counter'),
+          by: BigInt(source.random.between(-1, 3)),
+        }),
+      },
+      {
+        on: 'txn',
+        weight: 12,
+        // One in ten targets a key that usually holds text instead of a number, so that the step fails.
+        draw(source) {
+          const key = source.key(source.random.chance(10) ? 'register' : 'counter');
+          return { type: 'increment', key, by: BigInt(source.random.between(-1, 2)) };
+        },
+      },
+    ],
+  },
+
+  txn: { step: (state, txn, context) => runTxn(state, txn, context, stepWrite), workload: [] },
+
+  compact: {
+    step(state, { revision: floor }) {
+      const { revision, compactRevision } = state;
+      if (floor > revision + 1) return { code: 'FUTURE_REVISION', revision };
+      if (floor <= compactRevision) return { code: 'COMPACTED', floor: compactRevision };
+      return { state: { ...state, compactRevision: floor }, reply: { type: 'compact', revision, floor } };
+    },
+    workload: [],
+  },
+
+  ...LEASE_ROWS,
+  ...FENCE_ROWS,
+  ...SESSION_ROWS,
+};
+
+/** Applies one operation, and returns the new state and the response. */
+export function step(state: State, operation: Operation, context: Context): Outcome {
+  const result = isWrite(operation)
+    ? stepWrite(state, withSequentialKey(state, operation), context)
+    : stepRow(state, operation.type, operation, context);
+  return 'code' in result ? failed(state, result) : result;
+}
+
+export function failed(state: State, failure: Failure): Outcome {
+  return { state, reply: { type: 'failure', revision: state.revision, failure } };
+}
+
+/** Whether the operation writes keys that it names. Such an operation may carry a fencing token. */
+export function isWrite(operation: { readonly type: string }): operation is WriteOperation {
+  return 'key' in operation || operation.type === 'delete';
+}
+
+function stepWrite(state: State, write: WriteOperation, context: Context): Result<WriteOperation['type']> {
+  return checkFence(state, write, context) ?? stepRow(state, write.type, write, context);
+}
+
+function stepRow<N extends Name>(
+  state: State,
+  name: N,
+  operation: Operations[N],
+  context: Context,
+): Result<N> {
+  return MODEL[name].step(state, operation, context);
+}
+
+/** Returns the generators of all rows for one use, in the order of the table. */
+export function generatorsOn(on: WriteGenerator['on']): readonly WriteGenerator[] {
+  const all = Object.values(MODEL).flatMap(({ workload }): readonly WriteGenerator[] => workload);
+  return all.filter((generator) => generator.on === on);
+}
+
+function drawPut(source: Source, key: Bytes, conditions: readonly Condition[]): WriteOperation {
+  return { type: 'put', key, value: source.value(), conditions, returnPrevious: source.random.chance(30) };
+}
+
+function drawDelete(source: Source, target: KeyRange, conditions: readonly Condition[]): WriteOperation {
+  return { type: 'delete', target, conditions, returnPrevious: source.random.chance(30) };
+}
+
+function one(key: Bytes): KeyRange {
+  return { start: key, end: null };
+}
+
+/** Parses a counter: a signed 64-bit integer as decimal text, without leading zeros or a plus sign. */
+function counterOf(text: string): bigint | null {
+  if (!/^(?:0|-?[1-9][0-9]{0,18})$/u.test(text)) return null;
+  return isInt64(BigInt(text)) ? BigInt(text) : null;
+}
+
+function isInt64(value: bigint): boolean {
+  return BigInt.asIntN(64, value) === value;
+}

@@ -1,0 +1,119 @@
+/** The form of a row in the table of operations (operations.ts), and the inputs of its functions. */
+import type { Caller } from '../../kv/contract/caller.ts';
+import type {
+  Bytes,
+  Compare,
+  Condition,
+  Failure,
+  KeyRange,
+  KvRecord,
+  Operation,
+  PastQuery,
+  PastResult,
+  Reply,
+  StepFailure,
+  WriteOperation,
+} from '../../kv/contract/operation.ts';
+import type { RandomStream } from '../kernel/random.ts';
+import type { Session, State } from './state.ts';
+
+export type Name = Operation['type'];
+export type Operations = { [N in Name]: Extract<Operation, { readonly type: N }> };
+type Replies = { [N in Name]: Extract<Reply, { readonly type: N }> };
+type Failures = { [N in Name]: N extends WriteOperation['type'] ? StepFailure : Failure };
+
+export interface Outcome<R = Reply> {
+  readonly state: State;
+  readonly reply: R;
+}
+
+/** The new state and the response, or a failure. A failure has no state, because it changes nothing. */
+export type Result<N extends Name> = Outcome<Replies[N]> | Failures[N];
+
+export type Rows<Names extends Name> = { readonly [N in Names]: Row<N> };
+
+interface Row<N extends Name> {
+  /** Applies the operation. If it is a write, the caller has already checked its fencing token. */
+  readonly step: (state: State, operation: Operations[N], context: Context) => Result<N>;
+  /** How the clients with a mixed workload draw this operation. Empty if other code in `sim/workload` sends it. */
+  readonly workload: N extends WriteOperation['type'] ? readonly WriteGenerator[] : readonly [];
+}
+
+/** One way to draw a random write. */
+export interface WriteGenerator {
+  /**
+   * Where the write is used: by itself on the registers, the counters or the members of the set (see
+   * workload/requests/operations.ts), or as a step of a random transaction.
+   */
+  readonly on: 'registers' | 'counters' | 'set' | 'txn';
+  /** The relative frequency. The weights of a request add up to about 100, and so do those of a transaction's step. */
+  readonly weight: number;
+  readonly draw: (source: Source) => WriteOperation;
+}
+
+/** The random parts from which a generator builds a write. Clients share a few keys, so that they conflict. */
+export interface Source {
+  readonly random: RandomStream;
+  /** Draws a key that holds text, a key that holds a number, a member of the set, or any of these. */
+  key(kind: 'register' | 'counter' | 'member' | 'text' | 'any'): Bytes;
+  /** The range of all members of the set. */
+  readonly set: KeyRange;
+  range(): KeyRange;
+  /** Returns a value that is unique within the run, so that a read identifies the write that it observed. */
+  value(): Bytes;
+  /** Draws a condition that probably holds, judging by what the client has read. */
+  condition(key: Bytes): Condition;
+}
+
+/** What the result of an operation depends on, besides the state. */
+export interface Context {
+  /** The log entry that contains the request, and the request's position in that entry. */
+  readonly index: number;
+  readonly term: number;
+  readonly ordinal: number;
+  readonly principal: Caller;
+  readonly limits: SessionLimits;
+  /** Present only in the linearizability search, whose states are incomplete. */
+  readonly oracle?: Oracle;
+}
+
+export interface SessionLimits {
+  readonly maxSessions: number;
+  /**
+   * Whether the session may store one more response. That depends on the encoded size of responses, which the model
+   * does not know. `purpose` tells the response to a write from the cancellation by a `resolve`.
+   */
+  hasRoom(request: RoomRequest, state: State, context: Context): boolean;
+}
+
+export interface RoomRequest {
+  readonly session: Session;
+  readonly sequence: number;
+  readonly purpose: 'write' | 'resolve';
+}
+
+export const DEFAULT_CONTEXT: Context = {
+  index: 0,
+  term: 0,
+  ordinal: 0,
+  principal: 'node',
+  limits: { maxSessions: 10_000, hasRoom: () => true },
+};
+
+/** Stands for a revision or a time to live that the linearizability search does not know. */
+export const UNKNOWN = -1;
+
+export type RevisionField = 'createRevision' | 'modRevision';
+
+/** Answers the questions that an incomplete state cannot answer. */
+export interface Oracle {
+  /** Decides a comparison of a record's revision that is `UNKNOWN`. */
+  compare(record: KvRecord, field: RevisionField, operator: Compare['operator'], number: number): boolean;
+  /** Answers a transaction's read of an earlier revision. */
+  past(query: PastQuery): PastResult | StepFailure;
+}
+
+/** Returns the id that the cluster gives to a lease or session, which is derived from the request's log position. */
+export function newId({ index, ordinal }: Context): bigint {
+  return (BigInt(index) << 20n) + BigInt(ordinal);
+}

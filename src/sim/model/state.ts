@@ -1,0 +1,159 @@
+/** The state of the reference model, and the functions that read and change its records. A state is immutable. */
+import type { Caller } from '../../kv/contract/caller.ts';
+import type { Bytes, KeyRange, KvRecord, Reply, Revision } from '../../kv/contract/operation.ts';
+import { SortedMap } from './sorted-map.ts';
+
+/** The lease id that means "no lease". In a lease grant, it asks the cluster to choose the id. */
+export const NO_LEASE = 0n;
+
+export interface State {
+  readonly revision: Revision;
+  /** The revision that all changes of the running transaction share; null outside a transaction. */
+  readonly txnRevision: Revision | null;
+  /** The oldest revision that can be read; 0 before the first compaction. */
+  readonly compactRevision: Revision;
+  readonly clusterTimeMs: number;
+  readonly records: Records;
+  /** The newest change. The list is never compacted. */
+  readonly lastChange: Change | null;
+  readonly leases: SortedMap<bigint, Lease>;
+  /** Maps each fenced key prefix to the lock whose fencing token its writes must carry. */
+  readonly fences: ReadonlyMap<string, string>;
+  readonly sessions: SortedMap<bigint, Session>;
+}
+
+/** The records by the `bytesText` of their keys. */
+export type Records = SortedMap<string, KvRecord>;
+
+/** The put or deletion of one key, in a list from the newest change to the oldest. */
+export interface Change {
+  readonly revision: Revision;
+  readonly key: string;
+  readonly before: KvRecord | null;
+  readonly after: KvRecord | null;
+  readonly earlier: Change | null;
+}
+
+export interface Lease {
+  readonly id: bigint;
+  readonly ttlMs: number;
+  readonly deadlineMs: number;
+}
+
+export interface Session extends Lease {
+  /** The public number. `id` is this number XOR the client's secret. */
+  readonly number: bigint;
+  readonly principal: Caller;
+  readonly acknowledgedThrough: number;
+  /** The responses that the client has not acknowledged. null stands for a request that `resolve` has cancelled. */
+  readonly responses: readonly { readonly sequence: number; readonly reply: Reply | null }[];
+}
+
+export const EMPTY: State = {
+  revision: 1,
+  txnRevision: null,
+  compactRevision: 0,
+  clusterTimeMs: 0,
+  records: new SortedMap(),
+  lastChange: null,
+  leases: new SortedMap(),
+  fences: new Map(),
+  sessions: new SortedMap(),
+};
+
+/** Returns the state at the start of a log entry with this timestamp. Cluster time never decreases. */
+export function atTime(state: State, clusterTimeMs: number): State {
+  return clusterTimeMs > state.clusterTimeMs ? { ...state, clusterTimeMs } : state;
+}
+
+/** Returns bytes as a string with one character for each byte. Such strings compare and sort like the bytes. */
+export function bytesText(bytes: Bytes): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
+}
+
+/** The inverse of `bytesText`. */
+export function textBytes(text: string): Bytes {
+  return new Uint8Array(Buffer.from(text, 'latin1'));
+}
+
+/** The keys in [start, end), as `bytesText`. An `end` of null means no upper bound. */
+export interface Span {
+  readonly start: string;
+  readonly end: string | null;
+}
+
+export function spanOf({ start, end }: KeyRange): Span {
+  const first = bytesText(start);
+  if (end === null) return { start: first, end: `${first}\0` };
+  return { start: first, end: end.length === 0 ? null : bytesText(end) };
+}
+
+export function prefixSpan(prefix: string): Span {
+  const kept = prefix.replace(/\u00ff+$/u, '');
+  const last = kept.length - 1;
+  const end = last < 0 ? null : kept.slice(0, last) + String.fromCharCode(kept.charCodeAt(last) + 1);
+  return { start: prefix, end };
+}
+
+export function contains({ start, end }: Span, key: string): boolean {
+  return key >= start && (end === null || key < end);
+}
+
+export function find(records: Records, key: Bytes): KvRecord | null {
+  return records.get(bytesText(key)) ?? null;
+}
+
+/** Returns the records of the range, in the order of their keys. */
+export function list(records: Records, range: KeyRange): KvRecord[] {
+  const { start, end } = spanOf(range);
+  return records.values(start, end);
+}
+
+/** Returns the records as they were at an earlier revision, by undoing the later changes. */
+export function recordsAt(state: State, revision: Revision): Records {
+  let { records } = state;
+  for (
+    let change = state.lastChange;
+    change !== null && change.revision > revision;
+    change = change.earlier
+  ) {
+    records = change.before === null ? records.without(change.key) : records.with(change.key, change.before);
+  }
+  return records;
+}
+
+/** Returns the revision that the next change gets. */
+export function nextRevision(state: State): Revision {
+  return state.txnRevision ?? state.revision + 1;
+}
+
+/** Creates or replaces a record, at the next revision. */
+export function withRecord(state: State, key: Bytes, value: Bytes, lease: bigint): State {
+  const revision = nextRevision(state);
+  const text = bytesText(key);
+  const before = state.records.get(text) ?? null;
+  const createRevision = before?.createRevision ?? revision;
+  const after = {
+    key,
+    value,
+    createRevision,
+    modRevision: revision,
+    version: (before?.version ?? 0) + 1,
+    lease,
+  };
+  const lastChange = { revision, key: text, before, after, earlier: state.lastChange };
+  return { ...state, revision, records: state.records.with(text, after), lastChange };
+}
+
+/** Deletes the records together, at the next revision. Creates no revision if the list is empty. */
+export function withoutRecords(state: State, deleted: readonly KvRecord[]): State {
+  if (deleted.length === 0) return state;
+  const revision = nextRevision(state);
+  let { records, lastChange } = state;
+  for (const before of deleted) {
+    const key = bytesText(before.key);
+    records = records.without(key);
+    lastChange = { revision, key, before, after: null, earlier: lastChange };
+  }
+  return { ...state, revision, records, lastChange };
+}

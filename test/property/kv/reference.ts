@@ -1,0 +1,130 @@
+/**
+ * Runs the reference model (src/sim/model) beside a state machine under test. It adds no behaviour: it keeps the current
+ * state, and computes from scratch the events and the digest that the state machine must have.
+ */
+import type {
+  Bytes,
+  KeyRange,
+  KvRecord,
+  Operation,
+  Reply,
+  Revision,
+} from '../../../src/kv/contract/operation.ts';
+import type { Request } from '../../../src/kv/contract/request.ts';
+import { ReplyBytes } from '../../../src/kv/digest/reply-bytes.ts';
+import { SetDigest } from '../../../src/kv/digest/set-digest.ts';
+import {
+  FenceHasher,
+  hashCaller,
+  hashScalars,
+  LeaseHasher,
+  RecordHasher,
+  SessionHasher,
+} from '../../../src/kv/digest/state-hash.ts';
+import { stepRequest } from '../../../src/sim/model/requests.ts';
+import { DEFAULT_CONTEXT } from '../../../src/sim/model/row.ts';
+import type { SessionLimits } from '../../../src/sim/model/row.ts';
+import { atTime, EMPTY, find, list, recordsAt, textBytes } from '../../../src/sim/model/state.ts';
+import type { Change, State } from '../../../src/sim/model/state.ts';
+import { request } from '../../unit/kv/store.ts';
+
+export class Reference {
+  state: State = EMPTY;
+  readonly #limits: SessionLimits;
+  #index = 0;
+
+  constructor(limits = DEFAULT_CONTEXT.limits) {
+    this.#limits = limits;
+  }
+
+  /** Applies a log entry with requests of a node, which have no session. */
+  apply(clusterTimeMs: number, operations: readonly Operation[]): Reply[] {
+    return this.applyRequests(
+      clusterTimeMs,
+      operations.map((operation) => request(operation)),
+      0,
+    );
+  }
+
+  applyRequests(clusterTimeMs: number, requests: readonly Request[], term: number): Reply[] {
+    this.#index += 1;
+    this.state = atTime(this.state, clusterTimeMs);
+    return requests.map((each, ordinal) => {
+      const { state, reply } = stepRequest(this.state, each, {
+        index: this.#index,
+        term,
+        ordinal,
+        limits: this.#limits,
+      });
+      this.state = state;
+      return reply;
+    });
+  }
+
+  get(key: Bytes, revision = this.state.revision): KvRecord | null {
+    return find(recordsAt(this.state, revision), key);
+  }
+
+  within(range: KeyRange, revision = this.state.revision): KvRecord[] {
+    return list(recordsAt(this.state, revision), range);
+  }
+
+  /** Returns all changes from this revision on, the oldest first. */
+  changesFrom(revision: Revision): readonly Change[] {
+    const changes: Change[] = [];
+    for (
+      let change = this.state.lastChange;
+      change !== null && change.revision >= revision;
+      change = change.earlier
+    ) {
+      changes.push(change);
+    }
+    return changes.toReversed();
+  }
+
+  digest(): string {
+    const { revision, clusterTimeMs, compactRevision, records, leases, fences } = this.state;
+    const digest = new SetDigest();
+    const node = hashCaller('node');
+    for (const record of records.values()) digest.add(new RecordHasher().hash(record));
+    this.#addChanges(digest);
+    for (const lease of leases.values())
+      digest.add(new LeaseHasher().hash({ ...lease, isInherited: false }, node));
+    for (const [prefix, line] of fences)
+      digest.add(new FenceHasher().hash(textBytes(prefix), textBytes(line), node));
+    this.#addSessions(digest);
+    digest.add(hashScalars(revision, clusterTimeMs, compactRevision, { revision: 1, idOffset: 0n }));
+    return digest.print();
+  }
+
+  #addChanges(digest: SetDigest): void {
+    let ordinal = 0;
+    for (const { revision, before, after, earlier } of this.changesFrom(this.state.compactRevision + 1)) {
+      ordinal = earlier?.revision === revision ? ordinal + 1 : 0;
+      const record = after ?? before;
+      if (record === null) throw new Error('a change has neither a record before nor after it');
+      const hasher = new RecordHasher();
+      const { a, b, c, d } = hasher.hash(record);
+      digest.addWeighted(
+        after === null ? hasher.hashRemoval({ a, b, c, d }, revision) : { a, b, c, d },
+        ordinal,
+      );
+    }
+  }
+
+  #addSessions(digest: SetDigest): void {
+    const hasher = new SessionHasher();
+    for (const session of this.state.sessions.values()) {
+      digest.add(hasher.hash({ ...session, owner: { hash: hashCaller(session.principal) } }));
+      for (const { sequence, reply } of session.responses) {
+        digest.add(hasher.hashReply(session.id, sequence, encoded(reply)));
+      }
+    }
+  }
+}
+
+export function encoded(reply: Reply | null): ReplyBytes {
+  const bytes = new ReplyBytes();
+  bytes.write(reply);
+  return bytes;
+}
