@@ -1,3 +1,5 @@
+import { accessesOf, rangeOf } from '../ops/access.ts';
+import { isWrite } from '../ops/index.ts';
 import { answerRead } from './records/answer.ts';
 import { invariant } from './contract/assert.ts';
 import { Capture, type StateCapture } from './state/capture.ts';
@@ -128,7 +130,7 @@ class Machine implements StateMachine {
       const compared = sum(operation.when.map(({ target }) => within(target)));
       return compared + Math.max(ofSteps(operation.do), ofSteps(operation.otherwise));
     }
-    if (operation.type === 'delete') return within(operation.target);
+    if (isWrite(operation)) return sum(accessesOf(operation).map((access) => within(rangeOf(access))));
     if (operation.type === 'leaseRevoke') return leases.find(operation.id)?.keys.size ?? 0;
     if (operation.type !== 'scan' || operation.countOnly) return 0;
     return Math.min(within(operation.range), TXN_PAGE.pageRecordsMax);

@@ -9,7 +9,7 @@ import { invariant, unreachable } from './contract/assert.ts';
 import { ALL_IN_MEMORY, type StateMemory } from './rows/cold-blocks.ts';
 import { IdMap } from './tables/id-map.ts';
 import { keyText } from './tables/key-text.ts';
-import { NO_LEASE } from './contract/lease-operation.ts';
+import { NO_LEASE } from '../ops/records.ts';
 import { machineOf } from './machine.ts';
 import type { Revision } from './contract/operation.ts';
 import { EMPTY_STORE } from './entry/progress.ts';

@@ -58,7 +58,9 @@ afterEach(() => {
 
 test('the bundle contains nothing of Node.js, ws or the server, and only msgpackr as a package', () => {
   const inputs = Object.keys(result.metafile.inputs);
-  const foreign = inputs.filter((name) => !/^(?:src\/(?:client|wire)|node_modules\/msgpackr)\//u.test(name));
+  const foreign = inputs.filter(
+    (name) => !/^(?:src\/(?:client|ops|wire)|node_modules\/msgpackr)\//u.test(name),
+  );
   expect(foreign).toEqual([]);
   expect(result.warnings).toEqual([]);
   const imports = Object.values(result.metafile.inputs).flatMap((input) =>
@@ -70,10 +72,10 @@ test('the bundle contains nothing of Node.js, ws or the server, and only msgpack
 });
 
 test('the bundle does not contain the decoders that only nodes need, such as the one for operations', () => {
-  const sizes = Object.values(result.metafile.outputs).map(
-    ({ inputs }) => inputs['src/wire/operations/txn-room.ts']?.bytesInOutput ?? 0,
+  const sizes = Object.values(result.metafile.outputs).flatMap(({ inputs }) =>
+    ['txn-room', 'field-readers'].map((name) => inputs[`src/wire/operations/${name}.ts`]?.bytesInOutput ?? 0),
   );
-  expect(sizes).toEqual([0]);
+  expect(sizes).toEqual([0, 0]);
 });
 
 function kib(bytes: number): string {

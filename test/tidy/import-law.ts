@@ -5,7 +5,7 @@ import { importsOf, type Import } from './syntax.ts';
 
 /** What the files of one room may import; whatever is not listed is forbidden. */
 interface Room {
-  /** Rooms whose values it may use, and so their types. */
+  /** Rooms whose values it may use, and so their types, and ops. */
   readonly uses: readonly string[];
   /** Rooms of which it may know the types only. */
   readonly knows: readonly string[];
@@ -18,7 +18,9 @@ interface Room {
 /**
  * Which folder of src may import which. Imports point one way, and every folder has a row.
  *
- *   raft   kv            know nobody
+ *         ops            knows nobody
+ *          |
+ *   raft   kv
  *      \  /
  *      wire              their types
  *     /  |  \
@@ -33,8 +35,9 @@ interface Room {
  */
 export const LAW: Readonly<Record<string, Room>> = {
   raft: { uses: [], knows: [], packages: [], node: false },
-  kv: { uses: [], knows: [], packages: [], node: false },
-  wire: { uses: [], knows: ['raft', 'kv'], packages: ['msgpackr'], node: false },
+  ops: { uses: [], knows: [], packages: [], node: false },
+  kv: { uses: ['ops'], knows: [], packages: [], node: false },
+  wire: { uses: ['ops'], knows: ['raft', 'kv'], packages: ['msgpackr'], node: false },
   storage: { uses: ['wire'], knows: ['raft', 'kv'], packages: ['level'], node: true },
   transport: { uses: ['wire'], knows: ['raft', 'kv'], packages: ['ws'], node: true },
   client: {
@@ -54,13 +57,13 @@ export const LAW: Readonly<Record<string, Room>> = {
   api: { uses: ['wire'], knows: ['kv'], packages: [], node: false },
   etcd: { uses: ['wire', 'api'], knows: ['kv', 'transport'], packages: ['protobufjs'], node: true },
   server: {
-    uses: ['raft', 'kv', 'storage', 'transport', 'wire', 'api', 'etcd'],
+    uses: ['raft', 'ops', 'kv', 'storage', 'transport', 'wire', 'api', 'etcd'],
     knows: [],
     packages: ['ws', 'pino', 'leven'],
     node: true,
   },
   sim: {
-    uses: ['raft', 'kv', 'storage', 'transport', 'wire', 'server', 'client'],
+    uses: ['raft', 'ops', 'kv', 'storage', 'transport', 'wire', 'server', 'client'],
     knows: [],
     packages: [],
     node: true,

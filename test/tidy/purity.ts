@@ -9,6 +9,7 @@ import { importsOf, lineOf, namesUsed, parse, walk } from './syntax.ts';
  */
 export const PURE: readonly string[] = [
   'src/raft/',
+  'src/ops/',
   'src/kv/',
   'src/wire/',
   'src/client/engine/',

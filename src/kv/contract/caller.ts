@@ -1,17 +1,6 @@
-/**
- * The identity of the client that sent a request. Quotas and ownership are tracked per identity. The string is the same
- * on every node and is compared exactly. Its prefix distinguishes a token named n1 from a certificate named n1.
- *
- *   cert:app            the name in the client certificate
- *   token:ci            the name of the access token
- *   address:10.0.0.7    the IP address of a client that has neither a certificate nor a token
- *
- * `wire/names/callers.ts` creates and validates these strings.
- */
-export type ClientCaller = `cert:${string}` | `token:${string}` | `address:${string}`;
+import type { Caller } from '../../ops/failures.ts';
 
-/** The sender of a request: a client's identity, or `node` for a node's own request, such as a lease expiry. */
-export type Caller = ClientCaller | 'node';
+export type { Caller, ClientCaller } from '../../ops/failures.ts';
 
 /**
  * Maps a caller (a client identity) to its quota weight. A caller of weight n gets n times the usual share of a shared

@@ -1,7 +1,12 @@
-import type { FenceQuery, FenceResult } from './fence-operation.ts';
-import type { LeaseQuery, LeaseResult } from './lease-operation.ts';
 import type { AnyQuery, AnyQueryResult, QueryResult } from './operation.ts';
-import type { SessionQuery, SessionResult } from './session-operation.ts';
+import type {
+  FenceQuery,
+  FenceResult,
+  LeaseQuery,
+  LeaseResult,
+  SessionQuery,
+  SessionResult,
+} from './queries.ts';
 
 /** Whether the result is about records, not about leases, fences or sessions. */
 export function isQueryResult(result: AnyQueryResult): result is QueryResult {

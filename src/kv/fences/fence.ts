@@ -1,14 +1,14 @@
 /** Checks the fencing tokens of writes, and executes the operations and queries on fenced prefixes. */
-import { unreachable } from '../contract/assert.ts';
+import { accessesOf, rangeOf } from '../../ops/access.ts';
+import type { FenceName, Handlers } from '../../ops/index.ts';
+import type { Access } from '../../ops/spec.ts';
 import type { FenceTable } from './fence-table.ts';
 import { keyText, textRange } from '../tables/key-text.ts';
 import type {
   Fence,
-  FenceOperation,
   FenceQuery,
   FenceResult,
   OwnedFence,
-  Reply,
   Revision,
   StepFailure,
   WriteOperation,
@@ -29,23 +29,25 @@ export function barrierTo(state: FenceState, operation: WriteOperation): StepFai
   if (fence === undefined && state.tables.fences.size === 0) return null;
   const line = fence === undefined ? null : keyText(fence.line);
   if (fence !== undefined && !holds(state, fence)) return fenced(state, keyText(fence.line));
-  // A range delete may lack the fencing tokens of several locks. Sort the locks, so that every node reports the same
-  // one: the insertion order of the fences can differ between nodes.
-  const [missing] = [...linesOver(state, operation)].filter((needed) => needed !== line).toSorted();
-  if (missing === undefined) return null;
-  const { start } = operation.type === 'delete' ? operation.target : { start: operation.key };
-  state.tables.fences.keptOut(keyText(start), missing, state.clusterTimeMs);
-  return fenced(state, missing);
+  for (const access of accessesOf(operation)) {
+    // A range delete may lack the fencing tokens of several locks. Sort the locks, so that every node reports the same
+    // one: the insertion order of the fences can differ between nodes.
+    const [missing] = [...linesOver(state, access)].filter((needed) => needed !== line).toSorted();
+    if (missing === undefined) continue;
+    state.tables.fences.keptOut(keyText(access.key), missing, state.clusterTimeMs);
+    return fenced(state, missing);
+  }
+  return null;
 }
 
 const NONE: readonly string[] = [];
 
-/** Returns the locks whose fencing tokens the write needs, each as the key prefix of its wait queue. */
-function linesOver(state: FenceState, operation: WriteOperation): Iterable<string> {
+/** Returns the locks whose fencing tokens the access needs, each as the key prefix of its wait queue. */
+function linesOver(state: FenceState, access: Access): Iterable<string> {
   const { fences } = state.tables;
-  if (fences.size === 0) return NONE;
-  if (operation.type === 'delete') return fences.linesIn(textRange(operation.target));
-  const line = fences.lineOver(keyText(operation.key));
+  if (fences.size === 0 || access.does === 'read') return NONE;
+  if (access.does === 'delete') return fences.linesIn(textRange(rangeOf(access)));
+  const line = fences.lineOver(keyText(access.key));
   return line === null ? NONE : [line];
 }
 
@@ -69,24 +71,22 @@ function tokenOf(state: FenceState, line: string): Revision | null {
   return token > state.origin.revision ? token : null;
 }
 
-export function performFenceOperation(state: FenceState, operation: FenceOperation): Reply {
-  const { fences } = state.tables;
-  const { revision, caller } = state;
-  const prefix = keyText(operation.prefix);
-  switch (operation.type) {
-    case 'fenceSet': {
-      const isOwn = fences.callerOf(prefix) === caller;
-      const failure = isOwn ? null : fences.shares.refusal('TOO_MANY_FENCES', state);
-      if (failure !== null) return { type: 'failure', revision, failure };
-      fences.set({ ...operation, caller });
-      return { type: 'fenceSet', revision };
-    }
-    case 'fenceRemove':
-      return { type: 'fenceRemove', revision, removed: fences.remove(prefix) };
-    default:
-      return unreachable(operation);
-  }
-}
+export const FENCE_HANDLERS: Handlers<FenceState, FenceName> = {
+  fenceSet: (state, operation) => {
+    const { fences } = state.tables;
+    const { revision, caller } = state;
+    const isOwn = fences.callerOf(keyText(operation.prefix)) === caller;
+    const failure = isOwn ? null : fences.shares.refusal('TOO_MANY_FENCES', state);
+    if (failure !== null) return { type: 'failure', revision, failure };
+    fences.set({ ...operation, caller });
+    return { type: 'fenceSet', revision };
+  },
+  fenceRemove: ({ tables, revision }, { prefix }) => ({
+    type: 'fenceRemove',
+    revision,
+    removed: tables.fences.remove(keyText(prefix)),
+  }),
+};
 
 export function answerFenceQuery(state: FenceState, query: FenceQuery, limits: PageLimits): FenceResult {
   if (query.type === 'fenceVerify') {

@@ -8,7 +8,7 @@ import type { Caller } from '../contract/caller.ts';
 import { type Capturable, CapturedRows } from '../tables/captured-rows.ts';
 import { Deadlines } from '../tables/deadlines.ts';
 import { IdMap } from '../tables/id-map.ts';
-import { NO_LEASE } from '../contract/lease-operation.ts';
+import { NO_LEASE } from '../../ops/records.ts';
 import type { Lanes } from '../digest/murmur128.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SetDigest } from '../digest/set-digest.ts';

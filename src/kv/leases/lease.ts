@@ -1,15 +1,8 @@
 /** Executes the operations and queries of leases. */
-import { unreachable } from '../contract/assert.ts';
+import type { Handled, Handlers, LeaseName, ReplyOf } from '../../ops/index.ts';
 import { textBytes } from '../tables/key-text.ts';
 import type { Lease, LeaseTable } from './lease-table.ts';
-import type {
-  Failure,
-  LeaseInfo,
-  LeaseOperation,
-  LeaseQuery,
-  LeaseResult,
-  Reply,
-} from '../contract/operation.ts';
+import type { Failure, FailureReply, LeaseInfo, LeaseQuery, LeaseResult } from '../contract/operation.ts';
 import type { StateWith } from '../entry/progress.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { PageLimits } from '../contract/request.ts';
@@ -36,27 +29,18 @@ export function findLivingLease(state: StateWith<{ readonly leases: LeaseTable }
   return lease?.isInherited === true ? null : lease;
 }
 
-export function performLeaseOperation(
-  state: LeaseState,
-  operation: LeaseOperation,
-): Reply | Generator<unknown, Reply> {
-  switch (operation.type) {
-    case 'leaseGrant':
-      return grant(state, operation.id, operation.ttlMs);
-    case 'leaseRenew': {
-      const ttlsMs = operation.ids.map((id) => renew(state, id));
-      return { type: 'leaseRenew', revision: state.revision, ttlsMs };
-    }
-    case 'leaseRevoke':
-      return revoke(state, operation.id);
-    case 'leaseExpire':
-      return expire(state, operation.ids, operation.term);
-    default:
-      return unreachable(operation);
-  }
-}
+export const LEASE_HANDLERS: Handlers<LeaseState, LeaseName> = {
+  leaseGrant: (state, { id, ttlMs }) => grant(state, id, ttlMs),
+  leaseRenew: (state, { ids }) => ({
+    type: 'leaseRenew',
+    revision: state.revision,
+    ttlsMs: ids.map((id) => renew(state, id)),
+  }),
+  leaseRevoke: (state, { id }) => revoke(state, id),
+  leaseExpire: (state, { ids, term }) => expire(state, ids, term),
+};
 
-function grant(state: LeaseState, chosen: bigint, ttlMs: number): Reply {
+function grant(state: LeaseState, chosen: bigint, ttlMs: number): Handled<'leaseGrant'> {
   const { leases } = state.tables;
   const lease = chosen === 0n ? state.madeId((id) => leases.find(id) !== null) : chosen;
   if (leases.find(lease) !== null) return fail(state, { code: 'LEASE_EXISTS', lease });
@@ -76,7 +60,7 @@ function renew(state: LeaseState, id: bigint): number {
   return lease.ttlMs;
 }
 
-function revoke(state: LeaseState, id: bigint): Reply {
+function revoke(state: LeaseState, id: bigint): Handled<'leaseRevoke'> {
   const lease = findLease(state, id);
   if (lease === null) return fail(state, { code: 'LEASE_NOT_FOUND', lease: id });
   const deleted = end(state, lease);
@@ -86,7 +70,11 @@ function revoke(state: LeaseState, id: bigint): Reply {
 /**
  * Removes the expired leases among `ids`, with their keys. Skips leases renewed after the leader proposed the expiry.
  */
-function* expire(state: LeaseState, ids: readonly bigint[], term: number): Generator<unknown, Reply> {
+function* expire(
+  state: LeaseState,
+  ids: readonly bigint[],
+  term: number,
+): Generator<unknown, ReplyOf<'leaseExpire'>> {
   const { leases } = state.tables;
   const expired: bigint[] = [];
   let deleted = 0;
@@ -112,7 +100,7 @@ function end(state: LeaseState, { id, keys }: Lease): number {
   return size;
 }
 
-function fail(state: LeaseState, failure: Failure): Reply {
+function fail(state: LeaseState, failure: Failure): FailureReply {
   return { type: 'failure', revision: state.revision, failure };
 }
 

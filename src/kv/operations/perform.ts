@@ -1,12 +1,19 @@
 /** Executes operations on the state and returns their replies. */
+import {
+  type Handled,
+  type Handlers,
+  isWrite,
+  type OperationOf,
+  type OpName,
+  type ReplyOf,
+} from '../../ops/index.ts';
 import { AnswerSize, tooLarge } from '../records/answer-size.ts';
-import { unreachable } from '../contract/assert.ts';
 import { allHold } from '../records/condition.ts';
 import { isInt64, parseCounter, printCounter } from '../records/counter.ts';
-import { barrierTo, performFenceOperation } from '../fences/fence.ts';
+import { barrierTo, FENCE_HANDLERS } from '../fences/fence.ts';
 import { keyText, textBytes, textRange, type TextRange } from '../tables/key-text.ts';
-import { NO_LEASE } from '../contract/lease-operation.ts';
-import { findLivingLease, performLeaseOperation } from '../leases/lease.ts';
+import { NO_LEASE } from '../../ops/records.ts';
+import { findLivingLease, LEASE_HANDLERS } from '../leases/lease.ts';
 import type {
   Bytes,
   CompactOperation,
@@ -25,7 +32,7 @@ import type {
 import type { Row } from '../rows/record-rows.ts';
 import type { RecordTable } from '../records/record-table.ts';
 import type { Request } from '../contract/request.ts';
-import { answeredBefore, isSessionOperation, performSessionOperation } from '../sessions/session.ts';
+import { answeredBefore, isSessionOperation, SESSION_HANDLERS } from '../sessions/session.ts';
 import type { State } from '../state/state.ts';
 import { numbered } from './ticket.ts';
 import { performTxn } from './txn.ts';
@@ -73,59 +80,41 @@ export function* performEntry(
   }
 }
 
+/** What each operation does. A write reaches its handler only after its fence has been checked. */
+const HANDLERS: Handlers<State, OpName> = {
+  put,
+  delete: remove,
+  increment,
+  compact,
+  txn: (state, txn) => performTxn(state, txn, (step) => write(state, step)),
+  ...SESSION_HANDLERS,
+  ...LEASE_HANDLERS,
+  ...FENCE_HANDLERS,
+};
+
+function handle<N extends OpName>(state: State, type: N, operation: OperationOf<N>): Handled<N> {
+  return HANDLERS[type](state, operation);
+}
+
 function perform(state: State, operation: Operation): Steps<Reply> {
-  switch (operation.type) {
-    case 'txn':
-      return performTxn(state, operation, (step) => write(state, step));
-    case 'compact':
-      return compact(state, operation);
-    case 'put':
-    case 'delete':
-    case 'increment':
-      return write(state, numbered(state, operation));
-    case 'fenceSet':
-    case 'fenceRemove':
-      return performFenceOperation(state, operation);
-    case 'leaseGrant':
-    case 'leaseRenew':
-    case 'leaseRevoke':
-    case 'leaseExpire':
-      return performLeaseOperation(state, operation);
-    case 'sessionOpen':
-    case 'sessionRenew':
-    case 'sessionClose':
-    case 'sessionExpire':
-    case 'resolve':
-      return performSessionOperation(state, operation);
-    default:
-      return unreachable(operation);
-  }
+  if (isWrite(operation)) return write(state, numbered(state, operation));
+  return handle(state, operation.type, operation);
 }
 
 /**
- * Checks the write's fencing token, then executes the put, delete or increment. A put with the `ticket` flag must first
- * pass through `numbered`, which appends the revision to the put's key.
+ * Checks the write's fencing token, then executes the write. A put with the `ticket` flag must first pass
+ * through `numbered`, which appends the revision to the put's key.
  */
 function write(state: State, operation: WriteOperation): Steps<WriteReply | FailureReply> {
   const barrier = barrierTo(state, operation);
   if (barrier !== null) return fail(state, barrier);
-  switch (operation.type) {
-    case 'put':
-      return put(state, operation);
-    case 'delete':
-      return remove(state, operation);
-    case 'increment':
-      return increment(state, operation);
-    default:
-      return unreachable(operation);
-  }
+  return handle(state, operation.type, operation);
 }
 
-/** Executes a put. Every successful put creates a revision, even if the value is unchanged, as in etcd. */
 function put(
   state: State,
   { key, value, conditions, returnPrevious, lease: wanted = NO_LEASE }: PutOperation,
-): WriteReply | FailureReply {
+): Handled<'put'> {
   const { records } = state.tables;
   const text = keyText(key);
   const row = records.find(text);
@@ -168,7 +157,7 @@ function leaseOf(records: RecordTable, row: Row | undefined): bigint {
   return row === undefined ? NO_LEASE : records.lease(row);
 }
 
-function remove(state: State, operation: DeleteOperation): Steps<WriteReply | FailureReply> {
+function remove(state: State, operation: DeleteOperation): Handled<'delete'> {
   const { target } = operation;
   return target.end === null
     ? removeKey(state, target.start, operation)
@@ -179,7 +168,7 @@ function removeKey(
   state: State,
   key: Bytes,
   { conditions, returnPrevious }: DeleteOperation,
-): WriteReply | FailureReply {
+): Handled<'delete'> {
   const { records } = state.tables;
   const text = keyText(key);
   const row = records.find(text);
@@ -190,11 +179,7 @@ function removeKey(
   return deleted(state, 1, returnPrevious ? [current] : []);
 }
 
-function removeRange(
-  state: State,
-  target: KeyRange,
-  operation: DeleteOperation,
-): Steps<WriteReply | FailureReply> {
+function removeRange(state: State, target: KeyRange, operation: DeleteOperation): Handled<'delete'> {
   // Fail a range delete with conditions, because a condition applies to one record. This is only a safeguard: the
   // server refuses such requests before they enter the log.
   if (operation.conditions.length > 0) return fail(state, { code: 'CONFLICT', current: null });
@@ -207,7 +192,7 @@ function removeRange(
  * Deletes a range and returns the deleted records, yielding after each record that it reads. If the records do not fit
  * in one reply, it fails and deletes nothing.
  */
-function* takeRange(state: State, range: TextRange): Generator<unknown, WriteReply | FailureReply> {
+function* takeRange(state: State, range: TextRange): Generator<unknown, ReplyOf<'delete'> | FailureReply> {
   const { records } = state.tables;
   const size = new AnswerSize();
   const found: KvRecord[] = [];
@@ -220,18 +205,18 @@ function* takeRange(state: State, range: TextRange): Generator<unknown, WriteRep
   return removeAll(state, range, found);
 }
 
-function removeAll(state: State, range: TextRange, previous: readonly KvRecord[]): WriteReply {
+function removeAll(state: State, range: TextRange, previous: readonly KvRecord[]): ReplyOf<'delete'> {
   const { count, work } = state.tables.records.removeRange(range, state.revisionOfChange());
   state.leave(work);
   return deleted(state, count, previous);
 }
 
-function deleted(state: State, count: number, previous: readonly KvRecord[]): WriteReply {
+function deleted(state: State, count: number, previous: readonly KvRecord[]): ReplyOf<'delete'> {
   return { type: 'delete', revision: state.revision, deleted: count, previous };
 }
 
 /** Adds to a counter. Adding 0 to an existing counter changes nothing and creates no revision. */
-function increment(state: State, { key, by }: IncrementOperation): WriteReply | FailureReply {
+function increment(state: State, { key, by }: IncrementOperation): Handled<'increment'> {
   const { records } = state.tables;
   const text = keyText(key);
   const row = records.find(text);
@@ -249,7 +234,7 @@ function increment(state: State, { key, by }: IncrementOperation): WriteReply | 
  * Makes `revision` the oldest readable revision. Fails if history is already compacted that far, or if `revision` is
  * greater than the current revision plus one.
  */
-function compact(state: State, { revision }: CompactOperation): Reply {
+function compact(state: State, { revision }: CompactOperation): Handled<'compact'> {
   const { history } = state.tables;
   if (revision > state.revision + 1)
     return fail(state, { code: 'FUTURE_REVISION', revision: state.revision });

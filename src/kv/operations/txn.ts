@@ -3,7 +3,11 @@
  * which steps run. Then the steps run in order, and each step sees the changes of the earlier steps. If a step fails,
  * all changes are undone from history, and the store returns to its previous revision.
  */
-import { AnswerSize, recordsIn, tooLarge } from '../records/answer-size.ts';
+import { accessesOf, rangeOf } from '../../ops/access.ts';
+import { isRead } from '../../ops/index.ts';
+import { recordsIn } from '../../ops/replies.ts';
+import type { Access } from '../../ops/spec.ts';
+import { AnswerSize, tooLarge } from '../records/answer-size.ts';
 import { answerRead } from '../records/answer.ts';
 import { InvariantError } from '../contract/assert.ts';
 import { compareHolds } from '../records/compare.ts';
@@ -14,7 +18,6 @@ import type {
   QueryResult,
   Read,
   ReadTxn,
-  Reply,
   StepFailure,
   StepResult,
   TxnOperation,
@@ -52,7 +55,7 @@ export function* performTxn(
   state: State,
   txn: TxnOperation,
   write: (operation: WriteOperation) => Steps<WriteReply | FailureReply>,
-): Generator<unknown, Reply> {
+): Generator<unknown, TxnReply | FailureReply> {
   const start = state.savepoint();
   const changes = new Changes(state.tables.records, start.next);
   const outcome = yield* run(yield* planOf(state.tables.records, txn), '', {
@@ -139,10 +142,6 @@ function* run(plan: Plan, place: string, means: Means): Generator<unknown, Outco
   return { type: 'txn', revision: means.revision(), succeeded: plan.branch === 'do', results };
 }
 
-function isRead(step: Simple): step is Read {
-  return step.type === 'get' || step.type === 'scan' || step.type === 'past';
-}
-
 function stepFailure(failure: Failure): StepFailure {
   switch (failure.code) {
     case 'TXN_FAILED':
@@ -187,14 +186,19 @@ class Changes {
 
   /**
    * Returns true if the step would change a key that the transaction has already changed. Otherwise returns false, and
-   * remembers the key if the step is a put or an increment.
+   * remembers the keys that the step writes.
    */
   twice(step: WriteOperation): boolean {
-    if (step.type === 'delete') {
-      const range = textRange(step.target);
+    return accessesOf(step).some((access) => this.#changesAgain(access));
+  }
+
+  #changesAgain(access: Access): boolean {
+    if (access.does === 'read') return false;
+    if (access.does === 'delete') {
+      const range = textRange(rangeOf(access));
       return this.#put.some((text) => inRange(text, range));
     }
-    const text = keyText(step.key);
+    const text = keyText(access.key);
     if (this.#put.includes(text) || this.#records.lastEvent(text) >= this.#start) return true;
     this.#put.push(text);
     return false;

@@ -2,15 +2,7 @@
  * Limits the size of a reply. A node builds each reply whole, sends it in one frame, and may store it in a session.
  * Without a limit, a get that names a large key a thousand times could stall the leader until it is deposed.
  */
-import type {
-  Bytes,
-  GetResult,
-  KvRecord,
-  PastResult,
-  ScanResult,
-  StepFailure,
-  StepResult,
-} from '../contract/operation.ts';
+import type { Bytes, GetResult, KvRecord, StepFailure } from '../contract/operation.ts';
 
 /**
  * Maximum size of the records in one reply, in bytes. A transaction fails if it exceeds this limit, so all nodes must
@@ -75,26 +67,4 @@ export function* getEach(
     yield;
   }
   return { type: 'get', records };
-}
-
-/** Returns all records in the result of one step of a transaction. */
-export function recordsIn(result: StepResult): readonly (KvRecord | null)[] {
-  switch (result.type) {
-    case 'put':
-      return [result.previous];
-    case 'delete':
-      return result.previous;
-    case 'increment':
-      return [];
-    case 'get':
-    case 'scan':
-    case 'past':
-      return recordsRead(result);
-    case 'txn':
-      return result.results.flatMap(recordsIn);
-  }
-}
-
-function recordsRead(result: GetResult | ScanResult | PastResult): readonly (KvRecord | null)[] {
-  return result.type === 'past' ? recordsRead(result.result) : result.records;
 }

@@ -8,7 +8,7 @@ import type { EventNumber } from '../history/event-ring.ts';
 import type { History, Savepoint } from '../history/history.ts';
 import { KeyDirectory } from '../tables/key-directory.ts';
 import { keyText, type TextRange } from '../tables/key-text.ts';
-import { NO_LEASE } from '../contract/lease-operation.ts';
+import { NO_LEASE } from '../../ops/records.ts';
 import type { Lanes } from '../digest/murmur128.ts';
 import type { Bytes, KvRecord, Revision } from '../contract/operation.ts';
 import { OrderedKeys } from '../tables/ordered-keys.ts';

@@ -17,10 +17,10 @@ import { CallerShares, type Share } from '../tables/caller-shares.ts';
 import type { Caller } from '../contract/caller.ts';
 import { type Capturable, CapturedRows } from '../tables/captured-rows.ts';
 import { Deadlines } from '../tables/deadlines.ts';
-import { detachedReply } from './detached-reply.ts';
+import { detachedReply } from '../../ops/replies.ts';
 import { EmptiedMaps } from '../tables/emptied-maps.ts';
 import { IdMap } from '../tables/id-map.ts';
-import { NO_LEASE } from '../contract/lease-operation.ts';
+import { NO_LEASE } from '../../ops/records.ts';
 import type { KvRecord, Reply } from '../contract/operation.ts';
 import { OrderedIds } from '../tables/ordered-ids.ts';
 import { SequenceMap } from '../tables/sequence-map.ts';
@@ -52,7 +52,7 @@ export const SESSION_LIMITS: SessionLimits = {
 export const SESSION_TTL_MS_MAX = 600_000;
 
 export interface Session {
-  /** The session's secret id, which is known only to the client that opened it (session-operation.ts). */
+  /** The session's secret id, which is known only to the client that opened it (ops/sessions.ts). */
   readonly id: bigint;
   readonly number: bigint;
   readonly ttlMs: number;

@@ -1,5 +1,5 @@
 /** Executes the operations and queries of sessions, and makes requests in a session take effect once. */
-import { unreachable } from '../contract/assert.ts';
+import type { Handled, Handlers, SessionName } from '../../ops/index.ts';
 import { isSameOwner } from '../contract/caller.ts';
 import type {
   FailureReply,
@@ -51,37 +51,27 @@ function ownSession({ tables, caller, isConfined }: SessionState, id: bigint): S
   return isConfined ? { code: 'SESSION_EXPIRED' } : { code: 'SESSION_NOT_OWNED', owner };
 }
 
-const TYPES = {
-  sessionOpen: true,
-  sessionRenew: true,
-  sessionClose: true,
-  sessionExpire: true,
-  resolve: true,
-} satisfies Record<SessionOperation['type'], true>;
+export const SESSION_HANDLERS: Handlers<SessionState, SessionName> = {
+  sessionOpen: (state, { ttlMs, secret = 0n }) => open(state, ttlMs, secret),
+  sessionRenew: (state, { ids }) => ({
+    type: 'sessionRenew',
+    revision: state.revision,
+    ttlsMs: ids.map((id) => renew(state, id)),
+  }),
+  sessionClose: (state, { id }) => close(state, id),
+  sessionExpire: (state, { ids, term }) => ({
+    type: 'sessionExpire',
+    revision: state.revision,
+    expired: expire(state, ids, term),
+  }),
+  resolve: (state, { session, sequence }) => resolve(state, session, sequence),
+};
 
 export function isSessionOperation(operation: Operation): operation is SessionOperation {
-  return Object.hasOwn(TYPES, operation.type);
+  return Object.hasOwn(SESSION_HANDLERS, operation.type);
 }
 
-export function performSessionOperation(state: SessionState, operation: SessionOperation): Reply {
-  const { revision } = state;
-  switch (operation.type) {
-    case 'sessionOpen':
-      return open(state, operation.ttlMs, operation.secret ?? 0n);
-    case 'sessionRenew':
-      return { type: 'sessionRenew', revision, ttlsMs: operation.ids.map((id) => renew(state, id)) };
-    case 'sessionClose':
-      return close(state, operation.id);
-    case 'sessionExpire':
-      return { type: 'sessionExpire', revision, expired: expire(state, operation.ids, operation.term) };
-    case 'resolve':
-      return resolve(state, operation.session, operation.sequence);
-    default:
-      return unreachable(operation);
-  }
-}
-
-function open(state: SessionState, wantedMs: number, secret: bigint): Reply {
+function open(state: SessionState, wantedMs: number, secret: bigint): Handled<'sessionOpen'> {
   const { sessions } = state.tables;
   const refusal = sessions.shares.refusal('TOO_MANY_SESSIONS', state);
   if (refusal !== null) return refuse(state, refusal);
@@ -100,7 +90,7 @@ function open(state: SessionState, wantedMs: number, secret: bigint): Reply {
  * without credentials may close its session from a new IP address. Any client may know the public number, so closing by
  * number requires exactly the identity that opened the session.
  */
-function close(state: SessionState, idOrNumber: bigint): Reply {
+function close(state: SessionState, idOrNumber: bigint): Handled<'sessionClose'> {
   const { sessions } = state.tables;
   const { revision, caller, isConfined } = state;
   const numbered = sessions.numbered(idOrNumber);
@@ -133,7 +123,7 @@ function expire(state: SessionState, ids: readonly bigint[], term: number): bigi
   });
 }
 
-function resolve(state: SessionState, id: bigint, sequence: number): Reply {
+function resolve(state: SessionState, id: bigint, sequence: number): Handled<'resolve'> {
   const { sessions } = state.tables;
   const session = ownSession(state, id);
   if ('code' in session) return refuse(state, session);

@@ -3,16 +3,16 @@
  * answered, because only then is its outcome known. If the setting `auditWrites` selects no keys, ordinary writes are
  * skipped by their operation kind, without being decoded.
  */
-import { unreachable } from '../../kv/contract/assert.ts';
 import { isSameOwner } from '../../kv/contract/caller.ts';
 import { textRange } from '../../kv/tables/key-text.ts';
 import type { Operation, Reply } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import { decodeAcknowledged, kindOf } from '../../wire/operations/acknowledged-operation.ts';
+import { OPS } from '../../ops/index.ts';
+import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE } from '../../wire/log/envelope.ts';
 import type { ErrorCode, Outcome } from '../../wire/errors.ts';
 import { fromFailure } from '../../wire/failures.ts';
-import { KIND } from '../../wire/operations/operation-kinds.ts';
+import { specOf } from '../../wire/operations/header.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
 import type { KeyRanges } from '../authorization/key-ranges.ts';
 import { type Need, needsOf } from '../authorization/needs.ts';
@@ -88,7 +88,7 @@ export class AuditedRequests {
    * must be refused, because it is administrative and the trail has no room for its record.
    */
   begins(request: WriteRequest, { address }: AuditedSender): boolean {
-    if (this.#writes === null && !AFFECTS_OTHERS.has(kindOf(request.operation) ?? 0)) return true;
+    if (this.#writes === null && !mayAffectOthers(request)) return true;
     const decoded = decodeAcknowledged(request.operation, ANY_SIZE);
     if (!decoded.ok) throw new Error('the request was checked');
     const { operation } = decoded.value;
@@ -140,32 +140,10 @@ export class AuditedRequests {
 
   /** Returns the category and target of the operation's audit record, or null if the operation is not audited. */
   #subjectOf(operation: Operation, request: WriteRequest): Subject | null {
-    switch (operation.type) {
-      case 'put':
-      case 'delete':
-      case 'increment':
-      case 'txn':
-        return this.#writeOf(operation);
-      case 'compact':
-        return { audit: 'admin', target: `revision ${operation.revision}` };
-      case 'fenceSet':
-      case 'fenceRemove':
-        return { audit: 'admin', ...lineKeys([textRange(prefixRange(operation.prefix))]) };
-      case 'leaseRevoke':
-        return this.#revocationOf(operation.id, request);
-      case 'leaseGrant':
-      case 'leaseRenew':
-      case 'sessionOpen':
-      case 'sessionRenew':
-      case 'sessionClose':
-      case 'resolve':
-      // Expiry operations are not audited, because only the leader proposes them, never a client.
-      case 'leaseExpire':
-      case 'sessionExpire':
-        return null;
-      default:
-        return unreachable(operation);
-    }
+    if (operation.type === 'leaseRevoke') return this.#revocationOf(operation.id, request);
+    const { who } = OPS[operation.type];
+    if (who === 'admin') return { audit: 'admin', ...adminTargetOf(operation) };
+    return who === 'keys' ? this.#writeOf(operation) : null;
   }
 
   /**
@@ -203,13 +181,18 @@ export class AuditedRequests {
 /** The code and outcome in the audit record of a successful write. */
 const APPLIED = { code: undefined, outcome: 'applied' } as const;
 
-/** The kinds of operations that are audited even if `auditWrites` is empty. */
-const AFFECTS_OTHERS: ReadonlySet<number> = new Set([
-  KIND.compact,
-  KIND.fenceSet,
-  KIND.fenceRemove,
-  KIND.leaseRevoke,
-]);
+/** Whether the write may have to be audited even if `auditWrites` is empty. */
+function mayAffectOthers({ operation }: WriteRequest): boolean {
+  const spec = specOf(operation);
+  return spec?.who === 'admin' || spec?.endsLeases === true;
+}
+
+/** Returns the keys under the operation's field `prefix` if it has one, or else its fields, such as `revision 7`. */
+function adminTargetOf(operation: Operation): Omit<Subject, 'audit'> {
+  if ('prefix' in operation) return lineKeys([textRange(prefixRange(operation.prefix))]);
+  const fields = Object.keys(OPS[operation.type].request);
+  return { target: fields.map((name) => `${name} ${String(Reflect.get(operation, name))}`).join(', ') };
+}
 
 function outcomeWithoutAnswer(request: ClientRequest): Outcome {
   return request.kind === 'write' && request.mayApply ? 'unknown' : 'not-applied';

@@ -8,12 +8,14 @@ import type {
   ReadTxn,
 } from '../../kv/contract/operation.ts';
 import { SESSION_TTL_MS_MAX } from '../../kv/sessions/session-table.ts';
+import { type FieldTypes, levelOf, SPECS } from '../../ops/index.ts';
 import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { checkValue } from '../../wire/operations/decoded.ts';
 import { KEYS_IN_READ_MAX } from '../../wire/defaults.ts';
 import { NODE_RECORDS } from '../../wire/keys/node-records.ts';
 import { checkTxn, checkTxnSize } from '../../wire/operations/txn-check.ts';
+import { versionOf } from '../../wire/versions.ts';
 import { type Need, needsOf, needsOfQuery } from './needs.ts';
 import type { Rights } from './rights.ts';
 import type { NodeLimits } from '../config/settings.ts';
@@ -52,54 +54,58 @@ const FENCED_BYTES_MIN = 2;
 /**
  * Returns why the request is refused, or null if it is valid. Every request is checked here before it enters the log.
  * `rights` are the caller's rights; null if the caller may do everything or another node has already checked them.
+ * `level` is the feature level of the cluster.
  */
 export function checkRequest(
   request: OfferedRequest,
   limits: NodeLimits,
+  level: number,
   rights: Rights | null = null,
 ): Refusal | null {
   const decoded = decodeAcknowledged(request.operation, limits);
   if (!decoded.ok) return decoded;
   if (request.session !== 0n && request.sequence < 1) return invalid('sequences of a session start at 1');
   const { operation } = decoded.value;
-  return checkOperation(operation) ?? rights?.refusalOf(needsOf(operation)) ?? null;
+  return checkOperation(operation, level) ?? rights?.refusalOf(needsOf(operation)) ?? null;
 }
 
-function checkOperation(operation: Operation): Refusal | null {
-  switch (operation.type) {
-    case 'txn':
-      return checkTxn(operation);
-    case 'leaseExpire':
-    case 'sessionExpire':
-      return invalid(`${operation.type} is proposed by the leader alone`);
-    case 'leaseRenew':
-    case 'sessionRenew': {
-      const { length } = operation.ids;
-      if (length <= RENEWED_MAX) return null;
-      return {
-        code: 'TOO_MANY_OPERATIONS',
-        message: `${length} renewals in one; the most is ${RENEWED_MAX}`,
-      };
-    }
-    case 'sessionOpen':
-      return operation.ttlMs <= SESSION_TTL_MS_MAX
-        ? null
-        : invalid(
-            `a session of ${operation.ttlMs} ms; the most is ${SESSION_TTL_MS_MAX} ms between renewals`,
-          );
-    case 'fenceSet':
-      return checkFencedPrefix(Buffer.from(operation.prefix).toString('latin1'));
-    case 'put':
-    case 'delete':
-    case 'increment':
-    case 'compact':
-    case 'leaseGrant':
-    case 'leaseRevoke':
-    case 'fenceRemove':
-    case 'sessionClose':
-    case 'resolve':
-      return null;
+function checkOperation(operation: Operation, level: number): Refusal | null {
+  const { who, request } = SPECS[operation.type];
+  if (who === 'leader') return invalid(`${operation.type} is proposed by the leader alone`);
+  const needed = levelOf(operation);
+  if (needed > level) return levelTooLow(operation, needed, level);
+  if (operation.type === 'txn') return checkTxn(operation);
+  for (const name in request) {
+    const type = request[name];
+    const refusal = type === undefined ? null : checkField(type, Reflect.get(operation, name));
+    if (refusal !== null) return refusal;
   }
+  return null;
+}
+
+/** A member of an older version could not decode the entry, and would stop. */
+function levelTooLow({ type }: Operation, needed: number, level: number): Refusal {
+  return {
+    code: 'PROTOCOL_MISMATCH',
+    message: `this ${type} needs feature level ${versionOf(needed)}, and the cluster has ${versionOf(level)}; run Quorate ${versionOf(needed)} or later on all members`,
+  };
+}
+
+/** The limits that apply to a client's request, but not to an entry that is read from the log. */
+const FIELD_LIMITS: { readonly [T in keyof FieldTypes]?: (value: FieldTypes[T]) => Refusal | null } = {
+  renewedIds: ({ length }) =>
+    length <= RENEWED_MAX
+      ? null
+      : { code: 'TOO_MANY_OPERATIONS', message: `${length} renewals in one; the most is ${RENEWED_MAX}` },
+  sessionTtlMs: (ttlMs) =>
+    ttlMs <= SESSION_TTL_MS_MAX
+      ? null
+      : invalid(`a session of ${ttlMs} ms; the most is ${SESSION_TTL_MS_MAX} ms between renewals`),
+  fencedPrefix: (prefix) => checkFencedPrefix(Buffer.from(prefix).toString('latin1')),
+};
+
+function checkField<T extends keyof FieldTypes>(type: T, value: FieldTypes[T]): Refusal | null {
+  return FIELD_LIMITS[type]?.(value) ?? null;
 }
 
 function checkFencedPrefix(prefix: string): Refusal | null {

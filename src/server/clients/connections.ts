@@ -15,7 +15,7 @@ import type {
 } from '../../wire/messages/client-protocol.ts';
 import type { ErrorCode, ErrorDetails } from '../../wire/errors.ts';
 import { isLinearizable } from '../../wire/messages/read-level.ts';
-import { nameOfOperation } from '../../wire/operations/acknowledged-operation.ts';
+import { nameOfOperation } from '../../wire/operations/header.ts';
 import { AuditedRequests } from '../audit/audited-requests.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
 import { needsOfQuery, needsOfWatch } from '../authorization/needs.ts';
@@ -283,7 +283,9 @@ export class ClientConnections {
     const full = this.#admission.refusalOfWrite(sender, message.operation);
     if (full !== null) return this.#send(connection, message.id, 'OVERLOADED', full, 'not-applied');
     const rights = this.#rightsOf(sender.caller);
-    const refusal = this.#checked(() => checkRequest(message, this.#limits, rights));
+    const refusal = this.#checked(() =>
+      checkRequest(message, this.#limits, this.#ports.featureLevel(), rights),
+    );
     if (refusal !== null)
       return this.#refuse(sender, message.id, nameOfOperation(message.operation), refusal);
     if (leaderless !== null)

@@ -88,6 +88,8 @@ export interface LoopPorts {
   fetch(fetch: Fetch): void;
   /** Reports a change of membership. The node updates its peer connections, and stores a committed membership. */
   members(change: MembersInForce): void;
+  /** Returns the feature level of the newest committed membership that this node knows. */
+  featureLevel(): number;
   /** The leader has compacted entries that this node lacks, so the node needs a snapshot. Called repeatedly. */
   lacks(leader: MemberId): void;
   toPeer(peer: MemberId, message: PeerMessage): void;

@@ -1,7 +1,7 @@
 /** Estimates the size of a message to a client before it is encoded. */
-import { recordsIn } from '../../kv/records/answer-size.ts';
-import type { FactResult, Failure, KvRecord, QueryResult, Reply } from '../../kv/contract/operation.ts';
+import type { FactResult, KvRecord, QueryResult } from '../../kv/contract/operation.ts';
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
+import { recordsIn } from '../../ops/replies.ts';
 import type { ServerMessage } from '../../wire/messages/client-protocol.ts';
 
 /** The estimated encoded size of a message or record without keys and values: its framing, ids and numbers. */
@@ -42,43 +42,7 @@ function callerBytes(rows: readonly { readonly caller: string }[]): number {
 
 function recordsOf(message: ServerMessage): readonly (KvRecord | null)[] {
   if (message.type === 'answer') return isQueryResult(message.result) ? recordsOfResult(message.result) : [];
-  if (message.type !== 'written') return [];
-  return recordsOfReply(message.reply);
-}
-
-function recordsOfReply(reply: Reply): readonly (KvRecord | null)[] {
-  switch (reply.type) {
-    case 'put':
-    case 'delete':
-    case 'increment':
-    case 'txn':
-      return recordsIn(reply);
-    case 'resolve':
-      return reply.resolution.type === 'applied' ? recordsOfReply(reply.resolution.reply) : [];
-    case 'failure':
-      return recordsOfFailure(reply.failure);
-    case 'compact':
-    case 'leaseGrant':
-    case 'leaseRenew':
-    case 'leaseRevoke':
-    case 'leaseExpire':
-    case 'fenceSet':
-    case 'fenceRemove':
-    case 'sessionOpen':
-    case 'sessionRenew':
-    case 'sessionClose':
-    case 'sessionExpire':
-      return [];
-  }
-}
-
-/**
- * Returns the records that a failure contains, so that their size is counted. A CONFLICT contains the key's current
- * record, which may be large and may go to many clients at once.
- */
-function recordsOfFailure(failure: Failure): readonly (KvRecord | null)[] {
-  if (failure.code === 'TXN_FAILED') return recordsOfFailure(failure.cause);
-  return failure.code === 'CONFLICT' ? [failure.current] : [];
+  return message.type === 'written' ? recordsIn(message.reply) : [];
 }
 
 function recordsOfResult(result: QueryResult): readonly (KvRecord | null)[] {

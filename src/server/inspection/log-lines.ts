@@ -1,5 +1,6 @@
 /** Lists the content of a log, one line for each entry and each damaged part. */
-import type { Operation, TxnStep } from '../../kv/contract/operation.ts';
+import type { Operation } from '../../kv/contract/operation.ts';
+import { touchesOf } from '../../ops/access.ts';
 import type { Entry } from '../../raft/contract/entry.ts';
 import { walkLog } from '../../storage/at-rest/log-walk.ts';
 import type { PlaceAtRest } from '../../storage/at-rest/place-at-rest.ts';
@@ -53,8 +54,6 @@ function operationsOf(entry: Entry): readonly Operation[] | null {
   }
 }
 
-function keysOf(operation: Operation | TxnStep): readonly Uint8Array[] {
-  if (operation.type === 'txn') return [...operation.do, ...operation.otherwise].flatMap(keysOf);
-  if (operation.type === 'delete') return [operation.target.start];
-  return operation.type === 'put' || operation.type === 'increment' ? [operation.key] : [];
+function keysOf(operation: Operation): readonly Uint8Array[] {
+  return touchesOf(operation).flatMap(({ does, key }) => (does === 'read' ? [] : [key]));
 }

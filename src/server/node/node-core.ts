@@ -290,6 +290,7 @@ export class NodeCore implements RunningCore {
     return {
       persist: (write) => this.#persist(write),
       members: (change) => this.#effects.members(change),
+      featureLevel: () => this.#effects.featureLevel(),
       fetch: (fetch) => this.#fetches.begin(fetch),
       lacks: (leader) => this.#snapshots.lacks(leader),
       toPeer: (peer, message) => this.#toPeer(peer, message),

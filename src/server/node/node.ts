@@ -358,6 +358,7 @@ export class RunningNode {
       log: this.#log,
       effects: {
         members: (change) => peers.changed(change),
+        featureLevel: () => peers.members.level,
         voters: () => peers.members.voters,
         toPeer: (peer, message) => peers.send(peer, message),
         toClient: (connection, message) => this.#clients.send(connection, message),

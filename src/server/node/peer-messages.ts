@@ -13,7 +13,7 @@ import type { WritePath } from '../writes/write-path.ts';
 /** The parts of the loop that handle messages of other nodes. */
 export interface PeerAudience {
   readonly raft: Raft;
-  readonly ports: Pick<LoopPorts, 'toPeer'>;
+  readonly ports: Pick<LoopPorts, 'toPeer' | 'featureLevel'>;
   readonly limits: NodeLimits;
   readonly writes: WritePath;
   readonly reads: ReadPath;
@@ -37,7 +37,11 @@ export function receivePeerMessages(
         // Count this as a sign of life from the peer: its replies to our appends may be queued behind megabytes of
         // forwarded writes.
         raft.step({ type: 'arriving', peer }, now);
-        writes.acceptForwarded(peer, message.batch, checkForwarded(message.requests, limits));
+        writes.acceptForwarded(
+          peer,
+          message.batch,
+          checkForwarded(message.requests, limits, audience.ports.featureLevel()),
+        );
         break;
       case 'forwarded':
         writes.forwardAnswered(peer, message.batch, message.results, now);
@@ -100,9 +104,10 @@ export function turnAwayForwarded(
 function checkForwarded(
   requests: readonly EncodedRequest[],
   limits: NodeLimits,
+  level: number,
 ): (EncodedRequest | ForwardResult)[] {
   return requests.map((request) => {
-    const refusal = checkRequest(request, limits);
+    const refusal = checkRequest(request, limits, level);
     if (refusal === null) return request;
     return { accepted: false, code: refusal.code, message: refusal.message, outcome: 'not-applied' };
   });

@@ -1,5 +1,7 @@
 import type { Entry } from '../../raft/contract/entry.ts';
 import type { Operation, Reply, TxnStep } from '../../kv/contract/operation.ts';
+import { accessesOf } from '../../ops/access.ts';
+import { isWrite, OPS } from '../../ops/index.ts';
 import type { Millis, Position } from '../../raft/contract/types.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
@@ -208,15 +210,17 @@ export class Applier {
  */
 function writesIn(operation: Operation): number {
   if (operation.type === 'txn') return operation.do.length;
-  return 'ids' in operation && operation.type !== 'leaseExpire' ? operation.ids.length : 1;
+  return 'ids' in operation && !OPS[operation.type].endsLeases ? operation.ids.length : 1;
 }
 
 /** Returns the extra cost of the long keys that an operation writes. Both branches of a transaction count. */
 function keyStepsOf(operation: Operation | TxnStep): number {
-  if (operation.type === 'put' || operation.type === 'increment')
-    return Math.floor(operation.key.length / KEY_BYTES_PER_STEP);
-  if (operation.type !== 'txn') return 0;
   let steps = 0;
+  if (isWrite(operation)) {
+    for (const { does, key } of accessesOf(operation))
+      if (does === 'write') steps += Math.floor(key.length / KEY_BYTES_PER_STEP);
+  }
+  if (operation.type !== 'txn') return steps;
   for (const step of operation.do) steps += keyStepsOf(step);
   for (const step of operation.otherwise) steps += keyStepsOf(step);
   return steps;

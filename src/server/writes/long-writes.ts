@@ -6,10 +6,12 @@
  */
 import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
+import { accessesOf, rangeOf } from '../../ops/access.ts';
+import { isWrite } from '../../ops/index.ts';
 import type { LogIndex, Position, Term } from '../../raft/contract/types.ts';
-import { decodeAcknowledged, isOfRange, kindOf } from '../../wire/operations/acknowledged-operation.ts';
+import { decodeAcknowledged } from '../../wire/operations/acknowledged-operation.ts';
 import { ANY_SIZE, requestBytes } from '../../wire/log/envelope.ts';
-import { KIND } from '../../wire/operations/operation-kinds.ts';
+import { FLAG_RANGE, hasFlag, specOf, typeOf } from '../../wire/operations/header.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import type { Proposal } from './proposal.ts';
 
@@ -36,9 +38,8 @@ export function takesLong({ keys }: Pick<Proposal, 'keys'>): boolean {
 
 /** Whether the operation may affect an unbounded number of keys. Call it once per write: it decodes transactions. */
 export function mayTakeLong(operation: Bytes): boolean {
-  const kind = kindOf(operation);
-  if (kind === KIND.delete) return isOfRange(operation);
-  if (kind !== KIND.txn) return kind === KIND.leaseRevoke || kind === KIND.leaseExpire;
+  if (typeOf(operation) !== 'txn')
+    return hasFlag(operation, FLAG_RANGE) || specOf(operation)?.endsLeases === true;
   const decoded = decodeAcknowledged(operation, ANY_SIZE);
   return decoded.ok && hasRange(decoded.value.operation);
 }
@@ -50,7 +51,7 @@ function hasRange(step: Operation | TxnStep): boolean {
     );
   }
   if (step.type === 'scan') return !step.countOnly;
-  return step.type === 'delete' && step.target.end !== null;
+  return isWrite(step) && accessesOf(step).some((access) => rangeOf(access).end !== null);
 }
 
 export class LongWrites {

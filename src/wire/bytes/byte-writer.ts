@@ -4,7 +4,6 @@ import { QuorateError } from '../errors.ts';
 import { setUint53, UINT53_BYTES } from './uint53.ts';
 
 const UINT16_MAX = 0xffff;
-const USUAL_BYTES = 64;
 
 /** Writes the fields of an operation from front to back, in the format that `ByteReader` reads. */
 export class ByteWriter {
@@ -12,7 +11,7 @@ export class ByteWriter {
   #at = 0;
 
   /** `bytes` is the initial buffer size. Pass the final size if it is known, to avoid copying when the buffer grows. */
-  constructor(bytes: number = USUAL_BYTES) {
+  constructor(bytes: number) {
     this.#bytes = allocate(bytes);
   }
 

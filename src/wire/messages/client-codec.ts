@@ -17,8 +17,7 @@ import type {
 } from './client-protocol.ts';
 import { CLIENT_FRAME_ELEMENTS_MAX } from '../defaults.ts';
 import { QuorateError } from '../errors.ts';
-import { kindOf } from '../operations/acknowledged-operation.ts';
-import { KIND } from '../operations/operation-kinds.ts';
+import { typeOf } from '../operations/header.ts';
 import { isRenewal } from '../operations/write-priority.ts';
 import { packFrame, unpackFrame } from '../frames/frame.ts';
 import type { FrameLimits, Result } from '../frames/frame.ts';
@@ -210,7 +209,7 @@ function costOfItems(message: ReceivedMessage, length: number): number {
   if (message.type === 'read') return message.query.type === 'txn' ? txnCost : 0;
   if (message.type !== 'write') return 0;
   if (isRenewal(message.operation)) return length / ID_BYTES;
-  return kindOf(message.operation) === KIND.txn ? txnCost : 0;
+  return typeOf(message.operation) === 'txn' ? txnCost : 0;
 }
 
 function withElementsMax(frameLimits: FrameLimits): FrameLimits {

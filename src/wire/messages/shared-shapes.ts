@@ -16,6 +16,7 @@ import type {
   StepFailure,
   StepResult,
 } from '../../kv/contract/operation.ts';
+import { type OpName, type ReplyFieldTypes, type ReplyOf, SPECS } from '../../ops/index.ts';
 import { KEYS_IN_READ_MAX } from '../defaults.ts';
 import { isErrorCode, QuorateError } from '../errors.ts';
 import type { ErrorCode, ErrorDetails, Outcome } from '../errors.ts';
@@ -36,7 +37,7 @@ import {
   union,
   variants,
 } from '../frames/shape.ts';
-import type { Shape } from '../frames/shape.ts';
+import type { Fields, Shape } from '../frames/shape.ts';
 import { isReadOnly } from '../operations/txn-check.ts';
 
 export const count: Shape<number> = integer();
@@ -213,16 +214,6 @@ const failure = union<'code', Failure>('code', {
   TOO_MANY_SESSIONS: { tag: 18, fields: quota },
 });
 
-/**
- * The schemas of replies to writes. The unions `stepResults` and `reply` both include them, so a new entry needs a tag
- * that neither union uses yet.
- */
-const writeReplies = {
-  put: { tag: 1, fields: { revision: count, previous: nullable(kvRecord) } },
-  delete: { tag: 2, fields: { revision: count, deleted: count, previous: list(kvRecord) } },
-  increment: { tag: 3, fields: { revision: count, value: int64 } },
-};
-
 const gotten = { records: list(nullable(kvRecord)) };
 const scanned = { records: list(kvRecord), count, more: bool };
 const pastResult = {
@@ -238,9 +229,59 @@ const stepResult: Shape<StepResult> = {
   toWire: (result) => stepResults.toWire(result),
   read: (from) => stepResults.read(from),
 };
-const txnReply = { revision: count, succeeded: bool, results: list(stepResult) };
+
+/**
+ * The stored reply that a `resolve` operation returns. It refers to `reply` lazily, because the schema is recursive.
+ */
+const earlier: Shape<Reply> = {
+  toWire: (value) => reply.toWire(value),
+  read: (from) => reply.read(from),
+};
+
+const REPLY_FIELDS: { readonly [T in keyof ReplyFieldTypes]: Shape<ReplyFieldTypes[T]> } = {
+  count,
+  counts: list(count),
+  int64,
+  ids: list(int64),
+  bool,
+  record: nullable(kvRecord),
+  records: list(kvRecord),
+  results: list(stepResult),
+  resolution: variants<Resolution>({
+    applied: { tag: 1, fields: { reply: earlier } },
+    never: { tag: 2, fields: {} },
+  }),
+};
+
+/** The tag of a failure among the replies. The reply to an operation has its tag, or one more from this tag on. */
+const TAG_FAILURE = 4;
+
+type ReplyCases = {
+  readonly [N in OpName]: { readonly tag: number; readonly fields: Fields<Omit<ReplyOf<N>, 'type'>> };
+};
+
+/** Returns the schemas of the replies to the operations that `isWanted` selects. Use only the selected ones. */
+function replyCases(isWanted: (spec: object) => boolean): ReplyCases {
+  const cases: Record<string, object> = {};
+  for (const [type, spec] of Object.entries(SPECS)) {
+    const fields: Record<string, object> = { revision: count };
+    for (const [field, fieldType] of Object.entries(spec.reply)) fields[field] = REPLY_FIELDS[fieldType];
+    if (isWanted(spec)) cases[type] = { tag: spec.tag < TAG_FAILURE ? spec.tag : spec.tag + 1, fields };
+  }
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `Reply` is derived from the same fields
+  return cases as ReplyCases;
+}
+
+const replies = replyCases(() => true);
+const txnReply = replies.txn.fields;
+
+export const reply: Shape<Reply> = variants<Reply>({
+  ...replies,
+  failure: { tag: TAG_FAILURE, fields: { revision: count, failure } },
+});
+
 const stepResults = variants<StepResult>({
-  ...writeReplies,
+  ...replyCases((spec) => 'touches' in spec),
   get: { tag: 4, fields: gotten },
   scan: { tag: 5, fields: scanned },
   past: { tag: 6, fields: pastResult },
@@ -258,34 +299,4 @@ export const queryResult: Shape<AnyQueryResult> = variants<AnyQueryResult>({
   fenceVerify: { tag: 8, fields: { holds: bool, current: nullable(count) } },
   fenceList: { tag: 9, fields: { fences: list(ownedFence), more: bool } },
   sessionList: { tag: 10, fields: { sessions: list(sessionInfo), more: bool } },
-});
-
-/**
- * The stored reply that a `resolve` operation returns. It refers to `reply` lazily, because the schema is recursive.
- */
-const earlier: Shape<Reply> = {
-  toWire: (value) => reply.toWire(value),
-  read: (from) => reply.read(from),
-};
-const resolution = variants<Resolution>({
-  applied: { tag: 1, fields: { reply: earlier } },
-  never: { tag: 2, fields: {} },
-});
-
-export const reply: Shape<Reply> = variants<Reply>({
-  ...writeReplies,
-  failure: { tag: 4, fields: { revision: count, failure } },
-  compact: { tag: 5, fields: { revision: count, floor: count } },
-  txn: { tag: 6, fields: txnReply },
-  sessionOpen: { tag: 7, fields: { revision: count, session: int64 } },
-  sessionRenew: { tag: 8, fields: { revision: count, ttlsMs: list(count) } },
-  sessionClose: { tag: 9, fields: { revision: count, closed: bool } },
-  sessionExpire: { tag: 10, fields: { revision: count, expired: list(int64) } },
-  resolve: { tag: 11, fields: { revision: count, resolution } },
-  leaseGrant: { tag: 12, fields: { revision: count, lease: int64, ttlMs: count } },
-  leaseRenew: { tag: 13, fields: { revision: count, ttlsMs: list(count) } },
-  leaseRevoke: { tag: 14, fields: { revision: count, deleted: count } },
-  leaseExpire: { tag: 15, fields: { revision: count, expired: list(int64), deleted: count } },
-  fenceSet: { tag: 16, fields: { revision: count } },
-  fenceRemove: { tag: 17, fields: { revision: count, removed: bool } },
 });

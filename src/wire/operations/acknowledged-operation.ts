@@ -11,15 +11,12 @@
 import type { Operation } from '../../kv/contract/operation.ts';
 import { allocate } from '../bytes/allocate.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
-import { CONDITION_BYTES } from './condition-codec.ts';
 import type { Decoded, OperationLimits } from './decoded.ts';
 import { refuse } from './decoded.ts';
 import { QuorateError } from '../errors.ts';
-import { FLAG_RANGE, FLAG_TICKET, readOperation } from './operation-codec.ts';
-import { KIND, kindsWith, TYPE_OF_KIND } from './operation-kinds.ts';
+import { ACKNOWLEDGED_FORMAT as FORMAT, ACKNOWLEDGEMENT_BYTES as HEADER_BYTES } from './header.ts';
+import { readOperation } from './operation-codec.ts';
 
-const FORMAT = 2;
-const HEADER_BYTES = 3;
 const BACK_MAX = 0xffff;
 
 /**
@@ -60,44 +57,6 @@ export function decodeAcknowledged(
   const back = 256 * (bytes[from + 1] ?? 0) + (bytes[from + 2] ?? 0);
   if (back === 0) return refuse('INVALID_ARGUMENT', 'a request cannot acknowledge its own reply');
   return withBack(back, readOperation(new ByteReader(bytes, from + HEADER_BYTES, end), limits));
-}
-
-/**
- * Returns the kind number (operation-kinds.ts) of an encoded operation without decoding it; undefined if there are too
- * few bytes.
- */
-export function kindOf(bytes: Uint8Array): number | undefined {
-  return bytes[startOf(bytes) + 1];
-}
-
-/** Returns the name of an encoded operation's kind, such as `put`, without decoding it; `write` if unknown. */
-export function nameOfOperation(bytes: Uint8Array): string {
-  return TYPE_OF_KIND.get(kindOf(bytes)) ?? 'write';
-}
-
-/** Whether an encoded operation has the flag for a range of keys, which only a delete can have. */
-export function isOfRange(bytes: Uint8Array): boolean {
-  return ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_RANGE) !== 0;
-}
-
-/** Whether an encoded operation is a put that appends its revision to its key, as a lock's waiters do (`ticket`). */
-export function isTicket(bytes: Uint8Array): boolean {
-  return kindOf(bytes) === KIND.put && ((bytes[startOf(bytes) + 2] ?? 0) & FLAG_TICKET) !== 0;
-}
-
-const WITH_KEY = kindsWith('hasKey');
-
-/** Returns the key of a write to a single key, or null for other operations. */
-export function keyIn(bytes: Uint8Array): Uint8Array | null {
-  if (!WITH_KEY.has(kindOf(bytes)) || isOfRange(bytes)) return null;
-  const conditionsAt = startOf(bytes) + 3;
-  const at = conditionsAt + 1 + (bytes[conditionsAt] ?? 0) * CONDITION_BYTES;
-  const length = 256 * (bytes[at] ?? 0) + (bytes[at + 1] ?? 0);
-  return bytes.subarray(at + 2, at + 2 + length);
-}
-
-function startOf(bytes: Uint8Array): number {
-  return bytes[0] === FORMAT ? HEADER_BYTES : 0;
 }
 
 function withBack(back: number | null, decoded: Decoded<Operation>): Decoded<AcknowledgedOperation> {

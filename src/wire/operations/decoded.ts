@@ -1,5 +1,6 @@
 /** The result type for decoding an operation, and the size checks for keys and values that all operations share. */
 import type { Bytes } from '../../kv/contract/operation.ts';
+import type { OperationLimits } from '../../ops/spec.ts';
 import type { ErrorCode } from '../errors.ts';
 
 export type Decoded<T> = { readonly ok: true; readonly value: T } | Refused;
@@ -10,10 +11,7 @@ export interface Refused {
   readonly message: string;
 }
 
-export interface OperationLimits {
-  readonly keyBytesMax: number;
-  readonly valueBytesMax: number;
-}
+export type { OperationLimits };
 
 export function refuse(code: ErrorCode, message: string): Refused {
   return { ok: false, code, message };

@@ -11,6 +11,8 @@ import type {
   TxnOperation,
   TxnStep,
 } from '../../kv/contract/operation.ts';
+import { accessesOf, rangeOf } from '../../ops/access.ts';
+import { isRead } from '../../ops/index.ts';
 import type { ErrorCode } from '../errors.ts';
 
 /**
@@ -36,7 +38,7 @@ export function isReadOnly(txn: TxnOperation): txn is ReadTxn {
 
 function readsOnly(step: TxnStep): step is ReadStep {
   if (step.type === 'txn') return isReadOnly(step);
-  return step.type === 'get' || step.type === 'scan' || step.type === 'past';
+  return isRead(step);
 }
 
 /** Returns why the transaction is refused, or null if it is valid. */
@@ -137,24 +139,14 @@ function writesOfSteps(steps: readonly TxnStep[], place: string): Writes {
 }
 
 function writesOfStep(step: TxnStep, at: string): Writes {
-  switch (step.type) {
-    case 'put':
-      return {
-        keys: [textOf(step.key) + (step.ticket === undefined ? '' : SOME_TICKET)],
-        ranges: [],
-        again: null,
-      };
-    case 'increment':
-      return { keys: [textOf(step.key)], ranges: [], again: null };
-    case 'delete':
-      return { keys: [], ranges: [textRange(step.target)], again: null };
-    case 'txn':
-      return writesOf(step, `${at}.`);
-    case 'get':
-    case 'scan':
-    case 'past':
-      return { keys: [], ranges: [], again: null };
+  if (step.type === 'txn') return writesOf(step, `${at}.`);
+  const keys: string[] = [];
+  const ranges: TextRange[] = [];
+  for (const access of isRead(step) ? [] : accessesOf(step)) {
+    if (access.does === 'write') keys.push(textOf(access.key) + (access.isPrefix ? SOME_TICKET : ''));
+    if (access.does === 'delete') ranges.push(textRange(rangeOf(access)));
   }
+  return { keys, ranges, again: null };
 }
 
 /**

@@ -6,7 +6,7 @@
  *             1 byte operator: 1 =, 2 !=, 3 <, 4 >
  *             1 byte flags: 2 the target is a range
  *             key, the range's end (with flag 2), and the operand: a value or an 8-byte number
- *   step      1 byte kind: 1 operation: 4 bytes length, and a put, delete, increment or transaction in its usual
+ *   step      1 byte kind: 1 operation: 4 bytes length, and a write or a transaction in its usual
  *                            format; transactions are nested at most 4 deep
  *                          2 get: 2 bytes count, keys
  *                          3 scan: 1 byte flags (2 range, 4 reverse, 8 keys only, 16 count only), key, the range's
@@ -25,8 +25,8 @@ import type {
   ScanQuery,
   TxnOperation,
   TxnStep,
-  WriteOperation,
 } from '../../kv/contract/operation.ts';
+import { isRead, isWrite } from '../../ops/index.ts';
 import type { ByteReader } from '../bytes/byte-reader.ts';
 import type { ByteWriter } from '../bytes/byte-writer.ts';
 import { checkKey, checkValue, refuse } from './decoded.ts';
@@ -54,18 +54,9 @@ const KIND_SCAN = 3;
 const KIND_PAST = 4;
 const KIND_FILTERED = 5;
 
-type Encode = (operation: Operation) => Uint8Array;
+export type Encode = (operation: Operation) => Uint8Array;
 
-export function writeTxn(writer: ByteWriter, txn: TxnOperation, encode: Encode): void {
-  writer.length16(txn.when.length);
-  for (const compare of txn.when) writeCompare(writer, compare);
-  for (const steps of [txn.do, txn.otherwise]) {
-    writer.length16(steps.length);
-    for (const step of steps) writeStep(writer, step, encode);
-  }
-}
-
-function writeCompare(writer: ByteWriter, { target, operator, operand }: Compare): void {
+export function writeCompare(writer: ByteWriter, { target, operator, operand }: Compare): void {
   writer.byte(OPERAND[operand.type]);
   writer.byte(OPERATOR[operator]);
   writer.byte(target.end === null ? 0 : FLAG_RANGE);
@@ -75,28 +66,16 @@ function writeCompare(writer: ByteWriter, { target, operator, operand }: Compare
   else writer.uint53(operand.number);
 }
 
-function writeRange(writer: ByteWriter, { start, end }: KeyRange): void {
+export function writeRange(writer: ByteWriter, { start, end }: KeyRange): void {
   writer.key(start);
   if (end !== null) writer.key(end);
 }
 
-function writeStep(writer: ByteWriter, step: TxnStep, encode: Encode): void {
-  switch (step.type) {
-    case 'get':
-    case 'scan':
-      writeRead(writer, step);
-      break;
-    case 'past':
-      writePast(writer, step);
-      break;
-    case 'put':
-    case 'delete':
-    case 'increment':
-    case 'txn':
-      writer.byte(KIND_OPERATION);
-      writer.value(encode(step));
-      break;
-  }
+export function writeStep(writer: ByteWriter, step: TxnStep, encode: Encode): void {
+  if (step.type === 'past') return writePast(writer, step);
+  if (isRead(step)) return writeRead(writer, step);
+  writer.byte(KIND_OPERATION);
+  writer.value(encode(step));
 }
 
 function writePast(writer: ByteWriter, { revision, read, filter }: PastQuery): void {
@@ -209,7 +188,7 @@ function readStep(source: Source): Decoded<TxnStep> {
     const operation = decode(reader.bytes32());
     if (!operation.ok) return operation;
     const step = operation.value;
-    return isStep(step)
+    return isWrite(step) || step.type === 'txn'
       ? accept(step)
       : refuse('INVALID_ARGUMENT', `${step.type} is not allowed in a transaction`);
   }
@@ -240,11 +219,6 @@ function readFiltered(source: Source): Decoded<PastQuery> {
   }
   const past = readPast(source);
   return past.ok ? accept({ ...past.value, filter }) : past;
-}
-
-function isStep(operation: Operation): operation is WriteOperation | TxnOperation {
-  const { type } = operation;
-  return type === 'put' || type === 'delete' || type === 'increment' || type === 'txn';
 }
 
 function readRead(source: Source, kind: number): Decoded<GetQuery | ScanQuery> {

@@ -11,6 +11,7 @@ import type { ServerMessage } from '../../../src/wire/messages/client-protocol.t
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { peekClusterTime } from '../../../src/wire/log/envelope.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
 import { Disk } from '../raft/disk.ts';
 import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
@@ -186,6 +187,7 @@ export class SimulatedServer {
   #ports(): LoopPorts {
     return {
       members: () => {},
+      featureLevel: () => FIRST_LEVEL,
       persist: (write) => {
         this.#writing.push(write);
         this.#later(this.#world.diskDelayMs(), () => {

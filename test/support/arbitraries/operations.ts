@@ -4,20 +4,18 @@ import type { Arbitrary } from 'fast-check';
 import type {
   Compare,
   Condition,
-  FenceOperation,
   GetQuery,
   KeyRange,
-  LeaseOperation,
   Operation,
   Query,
   Read,
   ReadTxn,
   ScanQuery,
-  SessionOperation,
   Txn,
   TxnOperation,
-  WriteOperation,
 } from '../../../src/kv/contract/operation.ts';
+import { type FieldTypes, isWrite, SPECS } from '../../../src/ops/index.ts';
+import type { OpSpec } from '../../../src/ops/spec.ts';
 import { bytes, count, int64, key } from './values.ts';
 
 const condition: Arbitrary<Condition> = fc.oneof(
@@ -25,53 +23,6 @@ const condition: Arbitrary<Condition> = fc.oneof(
   fc.constant<Condition>({ type: 'present' }),
   count.map<Condition>((modRevision) => ({ type: 'revision', modRevision })),
   count.map<Condition>((version) => ({ type: 'version', version })),
-);
-
-const conditions = fc.array(condition, { maxLength: 3 });
-
-const fence = fc.record({ line: key, token: count });
-
-const write: Arbitrary<WriteOperation> = fc.oneof(
-  fc.record(
-    {
-      type: fc.constant('put' as const),
-      key,
-      value: fc.oneof(bytes, fc.constant('keep' as const)),
-      conditions,
-      returnPrevious: fc.boolean(),
-      lease: fc.oneof(
-        fc.constant('keep' as const),
-        int64.filter((id) => id !== 0n),
-      ),
-    },
-    { requiredKeys: ['type', 'key', 'value', 'conditions', 'returnPrevious'] },
-  ),
-  fc.record({
-    type: fc.constant('delete' as const),
-    target: fc.record({ start: key, end: fc.constant(null) }),
-    conditions,
-    returnPrevious: fc.boolean(),
-  }),
-  fc.record({
-    type: fc.constant('delete' as const),
-    target: fc.record({ start: bytes, end: bytes }),
-    conditions: fc.constant([]),
-    returnPrevious: fc.boolean(),
-  }),
-  fc.record({ type: fc.constant('increment' as const), key, by: int64 }),
-  fc.record({ type: fc.constant('increment' as const), key, by: int64, fence }),
-  fc.record(
-    {
-      type: fc.constant('put' as const),
-      key,
-      value: bytes,
-      conditions: fc.constant([]),
-      returnPrevious: fc.constant(false),
-      ticket: fc.constant(true as const),
-      fence,
-    },
-    { requiredKeys: ['type', 'key', 'value', 'conditions', 'returnPrevious', 'ticket'] },
-  ),
 );
 
 export const keyRange: Arbitrary<KeyRange> = fc.oneof(
@@ -115,47 +66,86 @@ function txnOf<Step>(step: Arbitrary<Step>): Arbitrary<Txn<Step>> {
   return fc.record({ type: fc.constant('txn' as const), when, do: steps, otherwise: steps });
 }
 
+export const ids = fc.array(int64, { maxLength: 4 });
+const ttlMs = fc.integer({ min: 100, max: 2 ** 40 });
+const orOmitted = <T>(value: Arbitrary<T>): Arbitrary<T | undefined> =>
+  fc.oneof(fc.constant(undefined), value);
+
+/** A generator for each field type. An operation's generator is derived from its description. */
+const FIELDS: { readonly [T in keyof FieldTypes]: Arbitrary<FieldTypes[T] | undefined> } = {
+  key,
+  fencedPrefix: key,
+  value: bytes,
+  valueOrKeep: fc.oneof(bytes, fc.constant('keep' as const)),
+  target: keyRange,
+  count,
+  revision: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+  ttlMs,
+  sessionTtlMs: ttlMs,
+  int64,
+  secret: orOmitted(fc.bigInt({ min: 1n, max: 2n ** 63n - 1n })),
+  ids,
+  renewedIds: ids,
+  lease: orOmitted(
+    fc.oneof(
+      fc.constant('keep' as const),
+      int64.filter((id) => id !== 0n),
+    ),
+  ),
+  fence: orOmitted(fc.record({ line: key, token: count })),
+  returnPrevious: fc.boolean(),
+  ticket: orOmitted(fc.constant(true as const)),
+  conditions: fc.oneof(fc.constant([]), fc.array(condition, { maxLength: 3 })),
+  // `txnOf` generates transactions, because it limits their depth.
+  compares: fc.constant([]),
+  steps: fc.constant([]),
+};
+
+/**
+ * Removes the combinations that no client may send. These rules are written here by hand, and not taken from the
+ * decoder, so that the tests notice if it rejects a valid operation.
+ */
+function withValidOptions(drawn: Operation): Operation {
+  if (drawn.type === 'delete' && drawn.target.end !== null) return { ...drawn, conditions: [] };
+  if (drawn.type !== 'put' || drawn.ticket === undefined) return drawn;
+  const { lease, value, ...rest } = drawn;
+  const leased = typeof lease === 'bigint' ? { lease } : {};
+  return {
+    ...rest,
+    ...leased,
+    value: value === 'keep' ? Uint8Array.of() : value,
+    conditions: [],
+    returnPrevious: false,
+  };
+}
+
+const NO_LIMITS = { keyBytesMax: Infinity, valueBytesMax: Infinity };
+
+function described([type, spec]: readonly [string, OpSpec]): Arbitrary<Operation> {
+  return (
+    fc
+      .record(
+        Object.fromEntries(
+          Object.entries(spec.request).map(([name, of]): [string, Arbitrary<unknown>] => [name, FIELDS[of]]),
+        ),
+      )
+      .map((fields) => Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)))
+      // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `Operation` is derived from the same fields
+      .map((fields) => withValidOptions({ type, ...fields } as Operation))
+      .filter((drawn) => (spec.check?.(drawn, NO_LIMITS) ?? null) === null)
+  );
+}
+
+const specs = Object.entries(SPECS);
+
+const write = fc.oneof(...specs.filter(([, spec]) => 'touches' in spec).map(described)).filter(isWrite);
 const txn: Arbitrary<TxnOperation> = txnOf(fc.oneof(write, anyRead, txnOf(fc.oneof(write, anyRead))));
 const readTxn: Arbitrary<ReadTxn> = txnOf(fc.oneof(anyRead, txnOf(anyRead)));
 
-export const ids = fc.array(int64, { maxLength: 4 });
-const ttlMs = fc.integer({ min: 100, max: 2 ** 40 });
-const leaseOperation: Arbitrary<LeaseOperation> = fc.oneof(
-  fc.record({ type: fc.constant('leaseGrant' as const), id: int64, ttlMs }),
-  fc.record({ type: fc.constant('leaseRenew' as const), ids }),
-  fc.record({ type: fc.constant('leaseRevoke' as const), id: int64 }),
-  fc.record({ type: fc.constant('leaseExpire' as const), ids, term: count }),
-);
-const other = Uint8Array.of(0x7e);
-const fenceOperation: Arbitrary<FenceOperation> = fc.oneof(
-  fc
-    .record({ type: fc.constant('fenceSet' as const), prefix: key, line: fc.constant(other) })
-    .filter(({ prefix }) => prefix[0] !== other[0]),
-  fc.record({ type: fc.constant('fenceRemove' as const), prefix: key }),
-);
-const sessionOperation: Arbitrary<SessionOperation> = fc.oneof(
-  fc.record({
-    type: fc.constant('sessionOpen' as const),
-    ttlMs,
-    secret: fc.bigInt({ min: 1n, max: 2n ** 63n - 1n }),
-  }),
-  fc.record({ type: fc.constant('sessionRenew' as const), ids }),
-  fc.record({ type: fc.constant('sessionClose' as const), id: int64 }),
-  fc.record({ type: fc.constant('sessionExpire' as const), ids, term: count }),
-  fc.record({ type: fc.constant('resolve' as const), session: int64, sequence: count }),
-);
-
 export const operation: Arbitrary<Operation> = fc.oneof(
-  { weight: 4, arbitrary: write },
-  {
-    weight: 1,
-    arbitrary: fc.record({
-      type: fc.constant('compact' as const),
-      revision: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
-    }),
-  },
+  { weight: 3, arbitrary: write },
   { weight: 2, arbitrary: txn },
-  { weight: 2, arbitrary: fc.oneof(sessionOperation, leaseOperation, fenceOperation) },
+  { weight: 4, arbitrary: fc.oneof(...specs.map(described)) },
 );
 
 export const query: Arbitrary<Query> = fc.oneof(anyRead, readTxn);

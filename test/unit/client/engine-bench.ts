@@ -5,7 +5,7 @@ import type {
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
 import { QuorateError } from '../../../src/wire/errors.ts';
-import { KIND } from '../../../src/wire/operations/operation-kinds.ts';
+import { OPS } from '../../../src/ops/index.ts';
 import type { Dial } from '../../../src/client/engine/connections.ts';
 import { Engine, type EngineOptions } from '../../../src/client/engine/engine.ts';
 import type { WatchNews, WatchTerms } from '../../../src/client/engine/state/open-watch.ts';
@@ -18,13 +18,16 @@ export interface BenchOptions extends Partial<EngineOptions> {
 }
 
 /** The engine only uses the kind of an operation, so its content does not matter. */
-export const WRITE: Work = { kind: 'write', operation: Uint8Array.of(1, KIND.put, 0, 0, 0, 0, 0, 0, 0, 0) };
+export const WRITE: Work = {
+  kind: 'write',
+  operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 0, 0, 0, 0, 0),
+};
 export const WRITE_OF_B: Work = {
   kind: 'write',
-  operation: Uint8Array.of(1, KIND.put, 0, 0, 0, 1, 98, 0, 0, 0, 0),
+  operation: Uint8Array.of(1, OPS.put.tag, 0, 0, 0, 1, 98, 0, 0, 0, 0),
 };
-export const DELETE: Work = { kind: 'write', operation: Uint8Array.of(1, KIND.delete) };
-export const RENEWAL: Work = { kind: 'repeat', operation: Uint8Array.of(1, KIND.leaseRenew) };
+export const DELETE: Work = { kind: 'write', operation: Uint8Array.of(1, OPS.delete.tag) };
+export const RENEWAL: Work = { kind: 'repeat', operation: Uint8Array.of(1, OPS.leaseRenew.tag) };
 export const READ: Work = readAt('linearizable');
 export const LOCAL_READ: Work = readAt('local');
 

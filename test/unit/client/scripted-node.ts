@@ -12,8 +12,7 @@ import type {
   ServerMessage,
   Topology,
 } from '../../../src/wire/messages/client-protocol.ts';
-import { kindOf } from '../../../src/wire/operations/acknowledged-operation.ts';
-import { KIND } from '../../../src/wire/operations/operation-kinds.ts';
+import { typeOf } from '../../../src/wire/operations/header.ts';
 import { CLIENT_SUBPROTOCOL } from '../../../src/wire/versions.ts';
 import { levelOf } from '../../../src/wire/messages/read-level.ts';
 
@@ -177,14 +176,14 @@ export class ScriptedNode implements AsyncDisposable {
   /** By default, sessions are opened, renewed and closed without a script. */
   #keepsSession(message: ClientMessage, to: Conversation): boolean {
     if (message.type !== 'write' || this.script.sessions === false) return false;
-    const kind = kindOf(message.operation);
+    const kind = typeOf(message.operation);
     const facts = { type: 'written' as const, id: message.id, term: 1 };
-    if (kind === KIND.sessionOpen) {
+    if (kind === 'sessionOpen') {
       to.say({ ...facts, reply: { type: 'sessionOpen', revision: 1, session: 77n } });
-    } else if (kind === KIND.sessionRenew) {
+    } else if (kind === 'sessionRenew') {
       to.say({ ...facts, reply: { type: 'sessionRenew', revision: 1, ttlsMs: [60_000] } });
     }
-    return kind === KIND.sessionOpen || kind === KIND.sessionRenew || kind === KIND.sessionClose;
+    return kind === 'sessionOpen' || kind === 'sessionRenew' || kind === 'sessionClose';
   }
 
   #react(message: ClientMessage, to: Conversation): void {

@@ -10,6 +10,7 @@ import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { decodeEnvelope, encodeEnvelope, type EncodedRequest } from '../../../src/wire/log/envelope.ts';
 import { decodeAcknowledged } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { levelOf } from '../../../src/wire/messages/read-level.ts';
+import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
 import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 
@@ -61,7 +62,7 @@ export class StoreNode implements AsyncDisposable {
       write: ({ id, session, sequence, operation }, to) => {
         const decoded = decodeAcknowledged(operation, DEFAULT_LIMITS);
         if (!decoded.ok) throw new Error(decoded.message);
-        const refusal = checkRequest({ session, sequence, operation }, DEFAULT_LIMITS);
+        const refusal = checkRequest({ session, sequence, operation }, DEFAULT_LIMITS, FIRST_LEVEL);
         if (refusal !== null) return to.say(failed(id, refusal.code));
         if (!decoded.value.operation.type.startsWith('session')) store.beforeWrite(decoded.value.operation);
         const answer = store.#applied(

@@ -19,6 +19,7 @@ import type { ClientMessage, Operation, ServerMessage } from '../../../src/wire/
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
+import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
 import { from } from './sender.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
 
@@ -65,6 +66,7 @@ export class Bench {
   readonly loop: NodeLoop;
   readonly meters = new Meters();
   stopped = false;
+  featureLevel = FIRST_LEVEL;
 
   constructor(
     voters: readonly string[],
@@ -106,6 +108,7 @@ export class Bench {
     );
     const ports: LoopPorts = {
       members: () => {},
+      featureLevel: () => this.featureLevel,
       persist: (batch) => this.writes.push(batch),
       fetch: () => expect.unreachable('everything is in memory'),
       applied: () => {},

@@ -11,11 +11,12 @@ import { checkQuery, checkRequest } from '../../../src/server/authorization/requ
 import { withAcknowledgement } from '../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
 
 const INCREMENT = encodeOperation({ type: 'increment', key: Uint8Array.of(1), by: 1n });
 
 function check(operation: Uint8Array, session = 0n, sequence = 0) {
-  return checkRequest({ session, sequence, operation }, DEFAULT_LIMITS);
+  return checkRequest({ session, sequence, operation }, DEFAULT_LIMITS, FIRST_LEVEL);
 }
 
 test('clients may grant and end leases and sessions, but only the leader may expire them', () => {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
   decodeAcknowledged,
-  keyIn,
   withAcknowledgement,
 } from '../../../src/wire/operations/acknowledged-operation.ts';
 import type { Operation } from '../../../src/wire/messages/client-protocol.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/wire/log/envelope.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { keyIn } from '../../../src/wire/operations/header.ts';
 import { plainBytes } from '../../support/plain-bytes.ts';
 import { codeOf } from './code-of.ts';
 import { OPERATIONS } from './samples.ts';

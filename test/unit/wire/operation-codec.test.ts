@@ -37,7 +37,7 @@ describe('an operation', () => {
     [
       'no revision to compact to',
       { type: 'compact', revision: 0 },
-      'INVALID_ARGUMENT: compact needs a revision (1 to 2^53 - 1) and no flags or conditions',
+      'INVALID_ARGUMENT: compact needs a revision (1 to 2^53 - 1)',
     ],
     ['the smallest amount', increment(-(2n ** 63n)), 'ok'],
   ])('with %s gets the expected result from the decoder', (_, operation, verdict) => {
@@ -64,7 +64,7 @@ describe('an operation', () => {
     ['a number where none belongs', '01 01 00 01 01 0000000000000001 0001 61 00000000', 'cut short'],
     ['a revision beyond 2^53', '01 01 00 01 03 0020000000000000 0001 61 00000000', 'cut short'],
     ['nine conditions', `01 01 00 09 ${'01 0000000000000000'.repeat(9)} 0001 61 00000000`, 'cut short'],
-    ['a compaction with flags', '01 04 01 00 0000000000000001', 'compact needs a revision'],
+    ['a compaction with flags', '01 04 01 00 0000000000000001', 'flags or conditions'],
     ['a compaction to beyond 2^53', '01 04 00 00 0020000000000000', 'compact needs a revision'],
     ['a compaction that is cut', '01 04 00 00 00000000000001', 'cut short'],
     ['a key that is cut', '01 01 00 00 0005 61', 'cut short'],

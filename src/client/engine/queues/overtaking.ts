@@ -15,8 +15,7 @@
  * An increment is still retried after a later increment, because their order does not matter. Transactions and range
  * deletions are always retried, because most transactions are protected by their own conditions.
  */
-import { isTicket, kindOf } from '../../../wire/operations/acknowledged-operation.ts';
-import { KIND } from '../../../wire/operations/operation-kinds.ts';
+import { FLAG_TICKET, hasFlag, specOf, typeOf } from '../../../wire/operations/header.ts';
 import type { OpenRequests } from '../state/open-requests.ts';
 import { keyOf, type Request } from '../state/request.ts';
 
@@ -123,11 +122,7 @@ function isInFlight({ place }: Request): boolean {
 }
 
 function isPassed(earlier: Request, later: Request): boolean {
-  return (
-    later.id > earlier.id &&
-    later.sentAs > (earlier.behindSend ?? Infinity) &&
-    !(isIncrement(earlier) && isIncrement(later))
-  );
+  return later.id > earlier.id && later.sentAs > (earlier.behindSend ?? Infinity) && !commute(earlier, later);
 }
 
 /**
@@ -135,9 +130,13 @@ function isPassed(earlier: Request, later: Request): boolean {
  * option, because the cluster appends a revision to its key.
  */
 function isPlain(request: Request): boolean {
-  return keyOf(request) !== null && request.work.kind === 'write' && !isTicket(request.work.operation);
+  return (
+    keyOf(request) !== null && request.work.kind === 'write' && !hasFlag(request.work.operation, FLAG_TICKET)
+  );
 }
 
-function isIncrement({ work }: Request): boolean {
-  return work.kind === 'write' && kindOf(work.operation) === KIND.increment;
+/** Whether both requests are the same operation, and one whose order does not matter. */
+function commute({ work: one }: Request, { work: other }: Request): boolean {
+  if (one.kind !== 'write' || other.kind !== 'write') return false;
+  return typeOf(one.operation) === typeOf(other.operation) && specOf(one.operation)?.commutes === true;
 }

@@ -1,5 +1,5 @@
 import type { AnyQuery, Bytes, Revision, WantedLevel } from '../../../wire/messages/client-protocol.ts';
-import { nameOfOperation } from '../../../wire/operations/acknowledged-operation.ts';
+import { nameOfOperation } from '../../../wire/operations/header.ts';
 import { encodeOperation } from '../../../wire/operations/operation-codec.ts';
 import { isDeferrable, keepsAlive } from '../../../wire/operations/write-priority.ts';
 import { isLinearizable } from '../../../wire/messages/read-level.ts';

@@ -10,7 +10,8 @@
  * A failed write has outcome `unknown` if it was in flight when it failed, or if an earlier attempt got no definite
  * answer (`outcomeUnknown`).
  */
-import { keyIn, withAcknowledgement } from '../../../wire/operations/acknowledged-operation.ts';
+import { withAcknowledgement } from '../../../wire/operations/acknowledged-operation.ts';
+import { keyIn } from '../../../wire/operations/header.ts';
 import type {
   Bytes,
   ClientMessage,

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 
 import { connect, type Db } from '../../../../src/client/index.ts';
 import type { Operation } from '../../../../src/kv/contract/operation.ts';
-import { decodeAcknowledged, kindOf } from '../../../../src/wire/operations/acknowledged-operation.ts';
+import { decodeAcknowledged } from '../../../../src/wire/operations/acknowledged-operation.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { KIND } from '../../../../src/wire/operations/operation-kinds.ts';
+import { typeOf } from '../../../../src/wire/operations/header.ts';
 import { failed } from '../scripted-node.ts';
 import { StoreNode } from '../store-node.ts';
 import { standing, traces } from '../../../support/lines.ts';
@@ -288,7 +288,7 @@ test('a waiting client keeps its place under overload', async () => {
   store.node.script = {
     ...script,
     write: (message, to) => {
-      const isRefused = kindOf(message.operation) === KIND.txn && refused < 2;
+      const isRefused = typeOf(message.operation) === 'txn' && refused < 2;
       if (isRefused) refused += 1;
       if (isRefused) to.say(failed(message.id, 'OVERLOADED'));
       else script.write?.(message, to);

@@ -10,6 +10,7 @@ import { type DataDirectory, openDataDirectory, type Place } from '../../../../s
 import type { ServerMessage } from '../../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../../src/wire/operations/operation-codec.ts';
 import type { Genesis, PeerMessage } from '../../../../src/wire/messages/peer-protocol.ts';
+import { FIRST_LEVEL } from '../../../../src/wire/versions.ts';
 import { put } from '../../kv/store.ts';
 import { type MemoryDisk, turn } from '../../storage/memory-disk.ts';
 import { CHUNK_BYTES } from '../../storage/memory-log.ts';
@@ -72,6 +73,7 @@ export class LoneNode {
       log,
       effects: {
         members: () => {},
+        featureLevel: () => FIRST_LEVEL,
         lost: (why) => void this.losses.push(why),
         voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
         toPeer: (peer, message) => this.hears(peer, message),

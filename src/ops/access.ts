@@ -1,0 +1,68 @@
+/** Answers which keys a request reads and changes. */
+import {
+  isRead,
+  isWrite,
+  type Operation,
+  type OperationOf,
+  OPS,
+  type TxnStep,
+  type WriteName,
+  type WriteOperation,
+} from './index.ts';
+import type { Read } from './reads.ts';
+import type { Bytes, KeyRange } from './records.ts';
+import type { Access } from './spec.ts';
+
+/** An access that an operation declares, or a read of all keys under a prefix, such as the wait queue of a lock. */
+export type Touch =
+  | Access
+  | { readonly does: 'read'; readonly key: Bytes; readonly end?: never; readonly isPrefix: true };
+
+const WRITES: { readonly [N in WriteName]: { touches(request: OperationOf<N>): readonly Access[] } } = OPS;
+
+/** Returns the accesses that the write's description declares. */
+export function accessesOf<N extends WriteName>(
+  write: OperationOf<N> & { readonly type: N },
+): readonly Access[] {
+  return WRITES[write.type].touches(write);
+}
+
+/** Returns everything that the request may read or change. Both branches of a transaction count. */
+export function touchesOf(step: Operation | TxnStep): readonly Touch[] {
+  if (isRead(step)) return touchesOfRead(step);
+  if (isWrite(step)) return touchesOfWrite(step);
+  if (step.type !== 'txn') return [];
+  return [
+    ...step.when.map(({ target }) => reads(target)),
+    ...step.do.flatMap(touchesOf),
+    ...step.otherwise.flatMap(touchesOf),
+  ];
+}
+
+function touchesOfWrite(write: WriteOperation): readonly Touch[] {
+  const declared = accessesOf(write);
+  const touches: Touch[] = [...declared];
+  if (returnsRecords(write)) touches.push(...declared.map((access) => reads(rangeOf(access))));
+  if (write.fence !== undefined) touches.push({ does: 'read', key: write.fence.line, isPrefix: true });
+  return touches;
+}
+
+/** Whether the reply may contain stored records. A write with conditions counts: a CONFLICT has the current record. */
+function returnsRecords(write: WriteOperation): boolean {
+  if ('returnPrevious' in write && write.returnPrevious) return true;
+  return 'conditions' in write && write.conditions.length > 0;
+}
+
+function touchesOfRead(read: Read): readonly Touch[] {
+  const present = read.type === 'past' ? read.read : read;
+  return present.type === 'get' ? present.keys.map((key) => ({ does: 'read', key })) : [reads(present.range)];
+}
+
+function reads({ start, end }: KeyRange): Touch {
+  return { does: 'read', key: start, end };
+}
+
+/** Returns the key or range of an access. It ignores `isPrefix`. */
+export function rangeOf({ key, end = null }: Touch): KeyRange {
+  return { start: key, end };
+}

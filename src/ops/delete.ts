@@ -1,0 +1,16 @@
+import { defineWrite } from './spec.ts';
+
+/** Deletes a key, or all keys of a range in one revision. */
+export const remove = defineWrite({
+  tag: 2,
+  since: 2,
+  lane: 'normal',
+  request: {
+    target: 'target',
+    /** Allowed only if `target` is a single key. A range delete with conditions is refused before it enters the log. */
+    conditions: 'conditions',
+    returnPrevious: 'returnPrevious',
+  },
+  reply: { deleted: 'count', previous: 'records' },
+  touches: ({ target }) => [{ does: 'delete', key: target.start, end: target.end }],
+});

@@ -1,0 +1,80 @@
+/** The reasons for which the state machine rejects an operation or a read. */
+import type { KvRecord, Revision } from './records.ts';
+
+/**
+ * The identity of the client that sent a request. Quotas and ownership are tracked per identity. The string is the same
+ * on every node and is compared exactly. Its prefix distinguishes a token named n1 from a certificate named n1.
+ *
+ *   cert:app            the name in the client certificate
+ *   token:ci            the name of the access token
+ *   address:10.0.0.7    the IP address of a client that has neither a certificate nor a token
+ *
+ * `wire/names/callers.ts` creates and validates these strings.
+ */
+export type ClientCaller = `cert:${string}` | `token:${string}` | `address:${string}`;
+
+/** The sender of a request: a client's identity, or `node` for a node's own request, such as a lease expiry. */
+export type Caller = ClientCaller | 'node';
+
+export interface FailureReply {
+  readonly type: 'failure';
+  readonly revision: Revision;
+  readonly failure: Failure;
+}
+
+/** Why an operation had no effect, or why a read is not possible. Every node computes the same failure. */
+export type Failure =
+  | StepFailure
+  | SessionFailure
+  | { readonly code: 'LEASE_EXISTS'; readonly lease: bigint }
+  | QuotaFailure
+  /** A step of a transaction failed, so no step took effect. `at` is the step's path, such as `do[1].otherwise[0]`. */
+  | { readonly code: 'TXN_FAILED'; readonly at: string; readonly cause: StepFailure };
+
+/** The client has used up its quota of sessions, leases or fenced prefixes (caller-shares.ts). */
+export type QuotaFailure = TooMany<'TOO_MANY_SESSIONS' | 'TOO_MANY_LEASES' | 'TOO_MANY_FENCES'>;
+
+type TooMany<Code extends string> = Code extends string
+  ? {
+      readonly code: Code;
+      readonly caller: Caller;
+      /** How many sessions, leases or fenced prefixes (depending on `code`) this client already has. */
+      readonly own: number;
+      readonly free: number;
+      /** The maximum number of sessions, leases or fenced prefixes (depending on `code`) for all clients together. */
+      readonly limit: number;
+    }
+  : never;
+
+export type StepFailure =
+  /** A condition of the write was false. `current` is the key's current record; null if the key does not exist. */
+  | { readonly code: 'CONFLICT'; readonly current: KvRecord | null }
+  /** The write's fencing token is missing or stale. `current` is the lock holder's token; null without a holder. */
+  | { readonly code: 'FENCED'; readonly current: Revision | null }
+  | { readonly code: 'NOT_A_COUNTER' }
+  | { readonly code: 'COUNTER_OVERFLOW'; readonly value: bigint }
+  /** The requested revision was removed by compaction. `floor` is the oldest revision that can still be read. */
+  | { readonly code: 'COMPACTED'; readonly floor: Revision }
+  /** The requested revision does not exist yet. `revision` is the store's current revision. */
+  | { readonly code: 'FUTURE_REVISION'; readonly revision: Revision }
+  | { readonly code: 'LEASE_NOT_FOUND'; readonly lease: bigint }
+  /** A step of a transaction changes a key that an earlier step has already changed. */
+  | { readonly code: 'DUPLICATE_KEY' }
+  /** The records in the result exceed the size limit for one reply, which is `limit` bytes. */
+  | { readonly code: 'RESULT_TOO_LARGE'; readonly limit: number };
+
+/**
+ * Why the session table refused to execute a request. After `TOO_MANY_UNACKNOWLEDGED` the client may retry with the
+ * same sequence number.
+ */
+export type SessionFailure =
+  /** The session was opened by another client identity, `owner`. */
+  | { readonly code: 'SESSION_NOT_OWNED'; readonly owner: Caller }
+  /** The session does not exist: it expired or was closed. */
+  | { readonly code: 'SESSION_EXPIRED' }
+  /** The client has already acknowledged the reply to this request, so the session no longer stores the reply. */
+  | { readonly code: 'SEQUENCE_ACKNOWLEDGED'; readonly acknowledgedThrough: number }
+  /** The client has cancelled this request with a `resolve` operation, so the request is never executed. */
+  | { readonly code: 'RESOLVED_NEVER' }
+  /** The session stores too many or too large replies. The client must acknowledge some and then retry. */
+  | { readonly code: 'TOO_MANY_UNACKNOWLEDGED'; readonly acknowledgedThrough: number };

@@ -1,0 +1,46 @@
+/**
+ * Operations for fencing, which keeps a former lock holder from writing.
+ *
+ * A lock is a wait queue of keys under one prefix, called its line. Each client in the queue has a ticket: a key that
+ * ends with the revision that created it. The client with the first ticket holds the lock, and that ticket's create
+ * revision is the fencing token. So every holder has a higher token than all earlier holders.
+ *
+ *   ~lock/nightly#0000000000000042   holds the lock; the token is 42
+ *   ~lock/nightly#0000000000000057   waits
+ *
+ * A write that carries a token takes effect only if it is the current holder's token. A key prefix can be fenced: then
+ * every write under that prefix must carry a token. A cluster that was restored from a backup accepts only the tokens
+ * that it has issued itself.
+ *
+ * These operations create no revision, so the `revision` of their replies is the store's current one.
+ */
+import { defineOp } from './spec.ts';
+
+/**
+ * Makes writes under `prefix` require the fencing token of the lock whose wait queue is under `line`. Replaces any
+ * earlier fence on that prefix.
+ */
+export const fenceSet = defineOp({
+  tag: 15,
+  since: 2,
+  lane: 'normal',
+  who: 'admin',
+  request: { prefix: 'fencedPrefix', line: 'key' },
+  reply: {},
+  // If one began with the other, a client could need the lock's token to add its own key to the wait queue.
+  check: ({ prefix, line }) =>
+    prefix.every((byte, at) => byte === (line[at] ?? byte))
+      ? 'the fenced prefix must not overlap the keys of its own lock or election'
+      : null,
+});
+
+/** Lets writes under `prefix` pass without a fencing token again. */
+export const fenceRemove = defineOp({
+  tag: 16,
+  since: 2,
+  lane: 'normal',
+  who: 'admin',
+  request: { prefix: 'key' },
+  /** `removed` is false if the prefix was not fenced. */
+  reply: { removed: 'bool' },
+});

@@ -1,0 +1,16 @@
+import { defineWrite } from './spec.ts';
+
+/** Adds to a counter. A missing key counts as 0 and is created, even if `by` is 0. An existing key keeps its lease. */
+export const increment = defineWrite({
+  tag: 3,
+  since: 2,
+  lane: 'sheddable',
+  commutes: true,
+  request: { key: 'key', by: 'int64' },
+  reply: { value: 'int64' },
+  // The reply has the sum, so an increment also reads its key.
+  touches: ({ key }) => [
+    { does: 'write', key, keepsSize: true },
+    { does: 'read', key },
+  ],
+});

@@ -1,0 +1,132 @@
+/** The table of all operations, and the types that are derived from it. */
+import { compact } from './compact.ts';
+import { remove } from './delete.ts';
+import type { FailureReply } from './failures.ts';
+import { fenceRemove, fenceSet } from './fences.ts';
+import { increment } from './increment.ts';
+import { leaseExpire, leaseGrant, leaseRenew, leaseRevoke } from './leases.ts';
+import { put } from './put.ts';
+import type { Read, ReadResult } from './reads.ts';
+import type { Revision } from './records.ts';
+import { resolve, sessionClose, sessionExpire, sessionOpen, sessionRenew } from './sessions.ts';
+import type { OpSpec, PlainFieldTypes, PlainReplyFieldTypes, Values } from './spec.ts';
+import { type Txn, txn } from './txn.ts';
+
+/** Every operation under its `type`, in the order of the tags. */
+export const OPS = {
+  put,
+  delete: remove,
+  increment,
+  compact,
+  txn,
+  sessionOpen,
+  sessionRenew,
+  sessionClose,
+  sessionExpire,
+  resolve,
+  leaseGrant,
+  leaseRenew,
+  leaseRevoke,
+  leaseExpire,
+  fenceSet,
+  fenceRemove,
+};
+
+type Ops = typeof OPS;
+export type OpName = keyof Ops;
+/** The names of the operations that `defineWrite` describes. */
+export type WriteName = { [N in OpName]: Ops[N] extends { touches: unknown } ? N : never }[OpName];
+
+export interface FieldTypes extends PlainFieldTypes {
+  steps: readonly TxnStep[];
+}
+
+export interface ReplyFieldTypes extends PlainReplyFieldTypes {
+  results: readonly StepResult[];
+  resolution: Resolution;
+}
+
+/** Merges an intersection into one object type, which is easier to read in the compiler's messages. */
+type Merged<T> = { [K in keyof T]: T[K] };
+
+type Operations = {
+  [N in OpName]: N extends 'txn'
+    ? TxnOperation
+    : Merged<{ readonly type: N } & Values<Ops[N]['request'], FieldTypes>>;
+};
+type Replies = {
+  [N in OpName]: Merged<
+    { readonly type: N; readonly revision: Revision } & Values<Ops[N]['reply'], ReplyFieldTypes>
+  >;
+};
+
+export type OperationOf<N extends OpName> = Operations[N];
+export type ReplyOf<N extends OpName> = Replies[N];
+
+export type Operation = OperationOf<OpName>;
+/**
+ * The reply to an applied operation. `revision` is the revision of the change, or the current one if nothing changed.
+ */
+export type Reply = ReplyOf<OpName> | FailureReply;
+
+export type WriteOperation = OperationOf<WriteName>;
+export type WriteReply = ReplyOf<WriteName>;
+export type PutOperation = OperationOf<'put'>;
+export type DeleteOperation = OperationOf<'delete'>;
+export type IncrementOperation = OperationOf<'increment'>;
+export type CompactOperation = OperationOf<'compact'>;
+
+export type LeaseName = Extract<OpName, `lease${string}`>;
+export type FenceName = Extract<OpName, `fence${string}`>;
+export type SessionName = Extract<OpName, `session${string}` | 'resolve'>;
+export type LeaseOperation = OperationOf<LeaseName>;
+export type LeaseReply = ReplyOf<LeaseName>;
+export type FenceOperation = OperationOf<FenceName>;
+export type FenceReply = ReplyOf<FenceName>;
+export type SessionOperation = OperationOf<SessionName>;
+export type SessionReply = ReplyOf<Exclude<SessionName, 'resolve'>>;
+export type ResolveReply = ReplyOf<'resolve'>;
+/** All operations except those on sessions: they change records, history, leases or fenced prefixes. */
+export type DataOperation = Exclude<Operation, SessionOperation>;
+
+export type TxnOperation = Txn<TxnStep>;
+export type TxnStep = WriteOperation | Read | TxnOperation;
+export type TxnReply = ReplyOf<'txn'>;
+export type StepResult = WriteReply | ReadResult | TxnReply;
+
+/** A transaction that only reads is a query and does not enter the log. */
+export type ReadTxn = Txn<ReadStep>;
+export type ReadStep = Read | ReadTxn;
+
+export type Resolution = { readonly type: 'applied'; readonly reply: Reply } | { readonly type: 'never' };
+
+/** What a handler returns: the reply, or a generator that works in steps and then returns the reply. */
+export type Handled<N extends OpName> =
+  | ReplyOf<N>
+  | FailureReply
+  | Generator<unknown, ReplyOf<N> | FailureReply>;
+
+/** A table with a function for each of the operations `Names`. A missing or wrongly typed row does not compile. */
+export type Handlers<State, Names extends OpName> = {
+  readonly [N in Names]: (state: State, operation: OperationOf<N>) => Handled<N>;
+};
+
+/** The same table for code that treats all operations alike. */
+export const SPECS: Readonly<Record<OpName, OpSpec>> = OPS;
+
+export function isRead(step: Operation | TxnStep): step is Read {
+  return step.type === 'get' || step.type === 'scan' || step.type === 'past';
+}
+
+export function isWrite(step: Operation | TxnStep): step is WriteOperation {
+  return !isRead(step) && 'touches' in OPS[step.type];
+}
+
+/** Returns the feature level that a cluster needs for the operation. Both branches of a transaction count. */
+export function levelOf(step: Operation | TxnStep): number {
+  if (isRead(step)) return 0;
+  const { since } = OPS[step.type];
+  return step.type === 'txn'
+    ? Math.max(since, ...step.do.map(levelOf), ...step.otherwise.map(levelOf))
+    : since;
+}

@@ -1,0 +1,58 @@
+/**
+ * Operations on leases. When a lease expires or is revoked, its keys are deleted.
+ *
+ * A lease's deadline is in cluster time (the timestamps of log entries), so it is the same on all nodes. A lease
+ * outlives its deadline until the leader commits a `leaseExpire` operation for it. Until then, a renewal still keeps
+ * the lease alive.
+ */
+import { defineOp } from './spec.ts';
+
+/** Creates a lease. If `id` is 0n, the state machine derives an id from the request's position in the log. */
+export const leaseGrant = defineOp({
+  tag: 11,
+  since: 2,
+  lane: 'normal',
+  who: 'writer',
+  request: { id: 'int64', ttlMs: 'ttlMs' },
+  reply: { lease: 'int64', ttlMs: 'count' },
+});
+
+export const leaseRenew = defineOp({
+  tag: 12,
+  since: 2,
+  lane: 'renewal',
+  who: 'owner',
+  request: { ids: 'renewedIds' },
+  /** `ttlsMs` has the remaining time of each lease, in the order of the request; 0 for a lease that does not exist. */
+  reply: { ttlsMs: 'counts' },
+});
+
+/**
+ * Removes the lease and deletes all its keys in one revision, in key order. If the lease has no keys, no revision is
+ * created.
+ */
+export const leaseRevoke = defineOp({
+  tag: 13,
+  since: 2,
+  lane: 'normal',
+  who: 'owner',
+  endsLeases: true,
+  request: { id: 'int64' },
+  reply: { deleted: 'count' },
+});
+
+/**
+ * Removes each lease in `ids` whose deadline has passed. The keys of each lease are deleted in a separate revision.
+ * `term` is the term of the leader that proposed the operation. The operation does nothing if its log entry has a
+ * different term, so a deposed leader cannot expire leases.
+ */
+export const leaseExpire = defineOp({
+  tag: 14,
+  since: 2,
+  lane: 'expiry',
+  who: 'leader',
+  endsLeases: true,
+  request: { term: 'count', ids: 'ids' },
+  /** `expired` lists the leases that were removed. `deleted` is the number of keys that were deleted with them. */
+  reply: { expired: 'ids', deleted: 'count' },
+});

@@ -1,0 +1,62 @@
+/** Records, and the ways in which operations refer to them. Keys are bytes and need not be UTF-8. */
+export type Bytes = Uint8Array;
+
+/** The version of the whole store. Each operation that changes records increases it by one. An empty store is at 1. */
+export type Revision = number;
+
+/** A key with its value and metadata. `version` counts the puts since creation; `lease` is 0n without a lease. */
+export interface KvRecord {
+  readonly key: Bytes;
+  readonly value: Bytes;
+  readonly createRevision: Revision;
+  readonly modRevision: Revision;
+  readonly version: number;
+  readonly lease: bigint;
+}
+
+/** The value of `lease` in a record that is not attached to any lease. */
+export const NO_LEASE = 0n;
+
+/**
+ * A single key or a range of keys. If `end` is null, it is the single key `start`. Otherwise it is the range [start,
+ * end), and an empty `end` means that the range has no upper bound.
+ */
+export interface KeyRange {
+  readonly start: Bytes;
+  readonly end: Bytes | null;
+}
+
+/**
+ * A precondition of a write, checked when the write is applied. A `revision` or `version` condition always fails if the
+ * key does not exist, even if it compares with 0. Use `absent` to test for a missing key.
+ */
+export type Condition =
+  | { readonly type: 'absent' }
+  | { readonly type: 'present' }
+  | { readonly type: 'revision'; readonly modRevision: Revision }
+  | { readonly type: 'version'; readonly version: number };
+
+/**
+ * A fencing token sent with a write, and the lock that the token belongs to. The token is valid while it equals the
+ * create revision of the first key in the lock's wait queue. `line` is the key prefix of that queue.
+ */
+export interface Fence {
+  /** The key prefix of the lock's wait queue; never empty. */
+  readonly line: Bytes;
+  readonly token: Revision;
+}
+
+/**
+ * A transaction's comparison of one key, or of every key in a range. Values are compared byte by byte. As in etcd, a
+ * missing key has version, revisions and lease 0, and every comparison of its value is false, even `!=`.
+ */
+export interface Compare {
+  readonly target: KeyRange;
+  readonly operator: '=' | '!=' | '<' | '>';
+  readonly operand: Operand;
+}
+
+export type Operand =
+  | { readonly type: 'value'; readonly value: Bytes }
+  | { readonly type: 'version' | 'createRevision' | 'modRevision'; readonly number: number }
+  | { readonly type: 'lease'; readonly lease: bigint };

@@ -1,0 +1,175 @@
+/** Decodes and validates the fields of an operation, by their types. field-writers.ts describes the bytes. */
+import { type FieldTypes, type Operation, type OpName, OPS } from '../../ops/index.ts';
+import type { Bytes, Condition } from '../../ops/records.ts';
+import type { OptionalType } from '../../ops/spec.ts';
+import type { ByteReader } from '../bytes/byte-reader.ts';
+import { checkKey, checkValue, type Decoded, type OperationLimits, refuse, type Refused } from './decoded.ts';
+import {
+  FLAG_FENCE,
+  FLAG_KEEP_LEASE,
+  FLAG_KEEP_VALUE,
+  FLAG_LEASE,
+  FLAG_PREVIOUS,
+  FLAG_RANGE,
+  FLAG_TICKET,
+} from './header.ts';
+
+export const INVALID_FLAGS = 'invalid flags or conditions for this kind of operation';
+
+/** Number of bytes that the state machine appends to the key of a put with the `ticket` flag: a 16-digit revision. */
+const TICKET_BYTES = 16;
+const MIN_TTL_MS = 100;
+/** The longest time to live in milliseconds, about 34 years. With this limit every deadline is a safe integer. */
+const MAX_TTL_MS = 2 ** 40;
+
+/** An operation whose header has been read. */
+interface Input {
+  readonly reader: ByteReader;
+  readonly limits: OperationLimits;
+  readonly flags: number;
+  readonly conditions: readonly Condition[];
+}
+
+/** Reads the fields of one operation. It continues after a flaw, so that the caller can tell if bytes are missing. */
+class FieldSource {
+  readonly input: Input;
+  /** The first reason to reject the operation. */
+  flaw: Refused | null = null;
+  /** The flags that no field has claimed yet. */
+  unclaimedFlags: number;
+
+  constructor(input: Input) {
+    this.input = input;
+    this.unclaimedFlags = input.flags;
+  }
+
+  /** Claims a flag for the current field, and returns whether it is set. */
+  flag(flag: number): boolean {
+    this.unclaimedFlags &= ~flag;
+    return (this.input.flags & flag) !== 0;
+  }
+
+  require(isValid: boolean, message: string): void {
+    if (!isValid) this.flaw ??= refuse('INVALID_ARGUMENT', message);
+  }
+
+  /** `appendedBytes` is what the state machine will append to the key. */
+  key(appendedBytes = 0): Bytes {
+    const key = this.input.reader.bytes16();
+    this.flaw ??= checkKey(key, this.input.limits, false, appendedBytes);
+    return key;
+  }
+
+  /** Reads the start or end of a range, which may be empty. */
+  bound(): Bytes {
+    const key = this.input.reader.bytes16();
+    this.flaw ??= checkKey(key, this.input.limits, true);
+    return key;
+  }
+
+  value(): Bytes {
+    const value = this.input.reader.bytes32();
+    this.flaw ??= checkValue(value, this.input.limits);
+    return value;
+  }
+
+  count(name: string): number {
+    const count = this.input.reader.uint53();
+    if (count < 0) this.require(false, `the ${name} must be less than 2^53`);
+    return count;
+  }
+}
+
+/** A transaction has a decoder of its own, which limits its size while it reads (txn-codec.ts). */
+type FlatName = Exclude<OpName, 'txn'>;
+type FlatType = Exclude<keyof FieldTypes, 'compares' | 'steps'>;
+type FieldReader<T> = (from: FieldSource, input: Input, name: string, type: OpName) => T;
+
+const ttlMs: FieldReader<number> = (from, { reader }) => {
+  const ms = reader.uint53();
+  if (ms < MIN_TTL_MS || ms > MAX_TTL_MS)
+    from.require(false, `the time to live must be from ${MIN_TTL_MS} ms to 2^40 ms`);
+  return ms;
+};
+
+/** Stops at the end of the input, so a forged length cannot cause a long loop. */
+const ids: FieldReader<readonly bigint[]> = (_, { reader }) => {
+  const list: bigint[] = [];
+  const length = reader.uint16();
+  while (list.length < length && !reader.short) list.push(reader.int64());
+  return list;
+};
+
+const READERS: {
+  readonly [T in FlatType]: FieldReader<FieldTypes[T] | (T extends OptionalType ? undefined : never)>;
+} = {
+  key: (from, { flags }) => from.key((flags & FLAG_TICKET) === 0 ? 0 : TICKET_BYTES),
+  fencedPrefix: (from) => from.key(),
+  value: (from) => from.value(),
+  valueOrKeep: (from) => {
+    const value = from.value();
+    if (!from.flag(FLAG_KEEP_VALUE)) return value;
+    from.require(value.length === 0, INVALID_FLAGS);
+    return 'keep';
+  },
+  target: (from, { conditions }) => {
+    if (!from.flag(FLAG_RANGE)) return { start: from.key(), end: null };
+    const range = { start: from.bound(), end: from.bound() };
+    from.require(conditions.length === 0, 'a range delete cannot have conditions');
+    return range;
+  },
+  count: (from, _, name) => from.count(name),
+  revision: (from, { reader }, _, type) => {
+    const revision = reader.uint53();
+    from.require(revision >= 1, `${type} needs a revision (1 to 2^53 - 1)`);
+    return revision;
+  },
+  ttlMs,
+  sessionTtlMs: ttlMs,
+  int64: (_, { reader }) => reader.int64(),
+  secret: (from, { reader }) => {
+    const secret = reader.int64();
+    from.require(secret >= 0n, 'the session secret must fit in 63 bits');
+    return secret === 0n ? undefined : secret;
+  },
+  ids,
+  renewedIds: ids,
+  lease: (from, { reader }) => {
+    const keeps = from.flag(FLAG_KEEP_LEASE);
+    if (!from.flag(FLAG_LEASE)) return keeps ? 'keep' : undefined;
+    const lease = reader.int64();
+    from.require(!keeps && lease !== 0n, INVALID_FLAGS);
+    return lease;
+  },
+  fence: (from) =>
+    from.flag(FLAG_FENCE) ? { line: from.key(), token: from.count('fencing token') } : undefined,
+  returnPrevious: (from) => from.flag(FLAG_PREVIOUS),
+  ticket: (from, { flags, conditions }) => {
+    if (!from.flag(FLAG_TICKET)) return undefined;
+    // The key is always new, so there is nothing to compare, keep or return.
+    const needsRecord = (flags & (FLAG_PREVIOUS | FLAG_KEEP_LEASE | FLAG_KEEP_VALUE)) !== 0;
+    from.require(!needsRecord && conditions.length === 0, INVALID_FLAGS);
+    return true;
+  },
+  conditions: (_, { conditions }) => conditions,
+};
+
+const FLAT_OPS: Readonly<Record<FlatName, { readonly request: Readonly<Record<string, FlatType>> }>> = OPS;
+
+/** Reads everything that follows the conditions. The caller must check that the input is complete. */
+export function readFields(type: FlatName, input: Input): Decoded<Operation> {
+  const { request } = FLAT_OPS[type];
+  const from = new FieldSource(input);
+  const operation: Record<string, unknown> = { type };
+  for (const name in request) {
+    const fieldType = request[name];
+    const value = fieldType === undefined ? undefined : READERS[fieldType](from, input, name, type);
+    if (value !== undefined) operation[name] = value;
+  }
+  from.require(
+    from.unclaimedFlags === 0 && (input.conditions.length === 0 || 'conditions' in request),
+    INVALID_FLAGS,
+  );
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the type `Operation` is derived from the same fields
+  return from.flaw ?? { ok: true, value: operation as Operation };
+}

@@ -1,0 +1,102 @@
+/**
+ * Encodes the fields of an operation, by their types (ops/spec.ts). Numbers are big-endian.
+ *
+ *   key, fencedPrefix     2 bytes length, and the bytes
+ *   value                 4 bytes length, and the bytes
+ *   valueOrKeep           a value. With flag 64 it is empty, and the stored value is kept
+ *   target                a key. With flag 2 it begins a range, and the end of the range follows
+ *   numbers               8 bytes; signed if they are bigints
+ *   ids, renewedIds       2 bytes count, and 8 bytes for each
+ *   lease                 with flag 4: the id, which is not 0. Flag 8 keeps the lease
+ *   fence                 with flag 32: the lock's key prefix, encoded like a key, and 8 bytes fencing token
+ *   returnPrevious        flag 1
+ *   ticket                flag 16
+ *   conditions            in the header
+ *   compares, steps       see txn-codec.ts
+ */
+import { type FieldTypes, type Operation, SPECS } from '../../ops/index.ts';
+import type { OptionalType } from '../../ops/spec.ts';
+import type { ByteWriter } from '../bytes/byte-writer.ts';
+import {
+  FLAG_FENCE,
+  FLAG_KEEP_LEASE,
+  FLAG_KEEP_VALUE,
+  FLAG_LEASE,
+  FLAG_PREVIOUS,
+  FLAG_RANGE,
+  FLAG_TICKET,
+} from './header.ts';
+import { type Encode, writeCompare, writeRange, writeStep } from './txn-codec.ts';
+
+/** Writes a field, and returns the flags that it sets in the header, if any. */
+type FieldWriter<T> = (to: ByteWriter, value: T, encode: Encode) => number | void;
+
+const key: FieldWriter<Uint8Array> = (to, bytes) => to.key(bytes);
+const count: FieldWriter<number> = (to, number) => to.uint53(number);
+const int64: FieldWriter<bigint | undefined> = (to, number = 0n) => to.int64(number);
+
+function list<T>(writeItem: FieldWriter<T>): FieldWriter<readonly T[]> {
+  return (to, items, encode) => {
+    to.length16(items.length);
+    for (const item of items) writeItem(to, item, encode);
+  };
+}
+
+type Written<T extends keyof FieldTypes> = FieldTypes[T] | (T extends OptionalType ? undefined : never);
+
+const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<Written<T>> } = {
+  key,
+  fencedPrefix: key,
+  value: (to, value) => to.value(value),
+  valueOrKeep: (to, value) => {
+    to.value(value === 'keep' ? new Uint8Array(0) : value);
+    return value === 'keep' ? FLAG_KEEP_VALUE : 0;
+  },
+  target: (to, target) => {
+    writeRange(to, target);
+    return target.end === null ? 0 : FLAG_RANGE;
+  },
+  count,
+  revision: count,
+  ttlMs: count,
+  sessionTtlMs: count,
+  int64,
+  secret: int64,
+  ids: list(int64),
+  renewedIds: list(int64),
+  lease: (to, lease = 0n) => {
+    if (lease === 'keep') return FLAG_KEEP_LEASE;
+    if (lease === 0n) return 0;
+    to.int64(lease);
+    return FLAG_LEASE;
+  },
+  fence: (to, fence) => {
+    if (fence === undefined) return 0;
+    to.key(fence.line);
+    to.uint53(fence.token);
+    return FLAG_FENCE;
+  },
+  returnPrevious: (_, isSet) => (isSet ? FLAG_PREVIOUS : 0),
+  ticket: (_, isSet) => (isSet ? FLAG_TICKET : 0),
+  conditions: () => 0,
+  compares: list(writeCompare),
+  steps: list(writeStep),
+};
+
+/** Writes everything that follows the conditions, and returns the flags for the header. */
+export function writeFields(to: ByteWriter, operation: Operation, encode: Encode): number {
+  let flags = 0;
+  for (const [name, type] of Object.entries(SPECS[operation.type].request)) {
+    flags |= writeField(to, type, Reflect.get(operation, name), encode) ?? 0;
+  }
+  return flags;
+}
+
+function writeField<T extends keyof FieldTypes>(
+  to: ByteWriter,
+  type: T,
+  value: Written<T>,
+  encode: Encode,
+): number | void {
+  return WRITERS[type](to, value, encode);
+}
