@@ -126,7 +126,8 @@ export const ERROR_MEANINGS = {
   WRONG_NODE: 'The node at this address has another id than expected.',
   INCARNATION_FENCED: 'Another process is already running as this member, using another data directory.',
   EPOCH_FENCED: 'This data directory was replaced as a member; its node asks to join again.',
-  PROTOCOL_MISMATCH: 'The two sides have no protocol version in common.',
+  PROTOCOL_MISMATCH:
+    'The two sides have no protocol version in common, or an operation needs a higher feature level.',
   CONFIG_INVALID: 'A setting is unknown, missing or out of range.',
   RESOURCE_UNAVAILABLE: 'An address, a host name or a file that the node needs to start is not usable yet.',
   ADDRESS_IN_USE: 'Another process listens on the port.',

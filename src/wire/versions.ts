@@ -3,7 +3,8 @@
  *
  * A decoder rejects any message, field, error code or error detail that it does not know, so every addition needs a new
  * version. A node sends a client only what their negotiated protocol version defines. It sends a peer only what the
- * cluster's feature level (the version that all members have agreed on) defines.
+ * cluster's feature level (the version that all members have agreed on) defines. A new operation needs only a feature
+ * level, because a client gets its reply only if it has sent it.
  */
 export interface VersionRange {
   readonly min: number;

@@ -70,14 +70,13 @@ export function checkRequest(
 }
 
 function checkOperation(operation: Operation, level: number): Refusal | null {
-  const { who, request } = SPECS[operation.type];
-  if (who === 'leader') return invalid(`${operation.type} is proposed by the leader alone`);
+  if (SPECS[operation.type].who === 'leader')
+    return invalid(`${operation.type} is proposed by the leader alone`);
   const needed = levelOf(operation);
   if (needed > level) return levelTooLow(operation, needed, level);
   if (operation.type === 'txn') return checkTxn(operation);
-  for (const name in request) {
-    const type = request[name];
-    const refusal = type === undefined ? null : checkField(type, Reflect.get(operation, name));
+  for (const [name, type] of LIMITED_FIELDS.get(operation.type) ?? []) {
+    const refusal = checkField(type, Reflect.get(operation, name));
     if (refusal !== null) return refusal;
   }
   return null;
@@ -103,6 +102,14 @@ const FIELD_LIMITS: { readonly [T in keyof FieldTypes]?: (value: FieldTypes[T]) 
       : invalid(`a session of ${ttlMs} ms; the most is ${SESSION_TTL_MS_MAX} ms between renewals`),
   fencedPrefix: (prefix) => checkFencedPrefix(Buffer.from(prefix).toString('latin1')),
 };
+
+/** The fields of each operation that `FIELD_LIMITS` has a row for. Most operations, such as a put, have none. */
+const LIMITED_FIELDS = new Map(
+  Object.entries(SPECS).map(([name, { request }]) => [
+    name,
+    Object.entries(request).filter(([, type]) => type in FIELD_LIMITS),
+  ]),
+);
 
 function checkField<T extends keyof FieldTypes>(type: T, value: FieldTypes[T]): Refusal | null {
   return FIELD_LIMITS[type]?.(value) ?? null;

@@ -86,8 +86,10 @@ const WRITERS: { readonly [T in keyof FieldTypes]: FieldWriter<Written<T>> } = {
 /** Writes everything that follows the conditions, and returns the flags for the header. */
 export function writeFields(to: ByteWriter, operation: Operation, encode: Encode): number {
   let flags = 0;
-  for (const [name, type] of Object.entries(SPECS[operation.type].request)) {
-    flags |= writeField(to, type, Reflect.get(operation, name), encode) ?? 0;
+  const { request } = SPECS[operation.type];
+  for (const name in request) {
+    const type = request[name];
+    if (type !== undefined) flags |= writeField(to, type, Reflect.get(operation, name), encode) ?? 0;
   }
   return flags;
 }

@@ -15,7 +15,6 @@
 import { type Operation, OPS, type PutOperation, SPECS } from '../../ops/index.ts';
 import { ByteReader } from '../bytes/byte-reader.ts';
 import { ByteWriter } from '../bytes/byte-writer.ts';
-import { isBytes } from '../bytes/is-bytes.ts';
 import { QuorateError } from '../errors.ts';
 import { CONDITIONS_MAX, decodeConditions, writeCondition } from './condition-codec.ts';
 import { checkKey, checkValue, refuse } from './decoded.ts';
@@ -55,7 +54,8 @@ export function encodeOperation(operation: Operation): Uint8Array {
     throw new QuorateError('INVALID_ARGUMENT', `a write takes at most ${CONDITIONS_MAX} conditions`);
   }
   let expectedBytes = USUAL_BYTES;
-  for (const field of Object.values(operation)) if (isBytes(field)) expectedBytes += field.length;
+  for (const field of Object.values(operation))
+    if (field instanceof Uint8Array) expectedBytes += field.length;
   const writer = writerWithHeader(operation, conditions.length, expectedBytes);
   for (const condition of conditions) writeCondition(writer, condition);
   const flags = writeFields(writer, operation, encodeOperation);
