@@ -40,26 +40,18 @@ function stepResult<Out>(
   result: StepResult | undefined,
   view: View<never, Out>,
 ): TxnStepResult<Out> {
-  switch (result?.type) {
-    case 'put':
-      return expected('put' in step, putResult(result, view));
-    case 'delete':
-      return expected('delete' in step, deleteResult(result, view));
-    case 'increment':
-      return expected('increment' in step, counterResult(result));
-    case 'txn':
-      if ('txn' in step) return txnResult(step.txn, result, view);
-      break;
-    case 'get':
-      return entriesOf(step, result.records, view);
-    case 'scan':
-      return pageOf(step, result, result.more, view);
-    case 'past':
-      return result.result.type === 'get'
-        ? entriesOf(step, result.result.records, view)
-        : pageOf(step, result.result, result.resume !== null, view);
-    case undefined:
+  if (result?.type === 'put') return expected('put' in step, putResult(result, view));
+  if (result?.type === 'delete') return expected('delete' in step, deleteResult(result, view));
+  if (result?.type === 'increment') return expected('increment' in step, counterResult(result));
+  if (result?.type === 'txn' && 'txn' in step) return txnResult(step.txn, result, view);
+  if (result?.type === 'get') return entriesOf(step, result.records, view);
+  if (result?.type === 'scan') return pageOf(step, result, result.more, view);
+  if (result?.type === 'past') {
+    return result.result.type === 'get'
+      ? entriesOf(step, result.result.records, view)
+      : pageOf(step, result.result, result.resume !== null, view);
   }
+  // This includes the result of a write for which the SDK has no step.
   throw foreign('a step');
 }
 
