@@ -70,13 +70,17 @@ export function checkFence(state: State, write: WriteOperation, context: Context
  */
 function linesOver(fences: State['fences'], span: Span): readonly string[] {
   const edges = [span.start];
-  for (const prefix of fences.keys()) edges.push(prefix, prefixSpan(prefix).end ?? prefix);
-  return edges.flatMap((edge) => (contains(span, edge) ? (lineOver(fences, edge) ?? []) : [])).toSorted();
+  const isOneKey = span.end === `${span.start}\0`;
+  for (const prefix of isOneKey ? [] : fences.keys()) edges.push(prefix, prefixSpan(prefix).end ?? prefix);
+  const lines = edges.filter((edge) => contains(span, edge)).map((edge) => lineOver(fences, edge));
+  return lines.filter((line) => line !== undefined).toSorted();
 }
 
 /** Returns the lock of the longest fenced prefix of the key. */
 function lineOver(fences: State['fences'], key: string): string | undefined {
-  const over = [...fences.keys()].filter((prefix) => key.startsWith(prefix));
-  const longest = over.toSorted((left, right) => right.length - left.length)[0];
+  let longest: string | undefined;
+  for (const prefix of fences.keys()) {
+    if (key.startsWith(prefix) && prefix.length >= (longest?.length ?? 0)) longest = prefix;
+  }
   return longest === undefined ? undefined : fences.get(longest);
 }

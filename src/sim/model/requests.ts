@@ -14,10 +14,10 @@ export interface RequestOutcome extends Outcome {
 export function stepRequest(
   before: State,
   request: Request,
-  position: Omit<Context, 'principal'>,
+  { index, term, ordinal, limits }: Omit<Context, 'principal' | 'oracle'>,
 ): RequestOutcome {
   const { operation, sequence, caller: principal } = request;
-  const context = { ...position, principal };
+  const context: Context = { index, term, ordinal, principal, limits };
   const isOnSessions = operation.type in SESSION_ROWS;
   if (isOnSessions || request.session === 0n) {
     const { state, reply } = step(before, operation, context);
@@ -50,5 +50,5 @@ function acknowledged(session: Session, through: number): Session {
 }
 
 function rejected(state: State, failure: Failure): RequestOutcome {
-  return { ...failed(state, failure), isExecuted: false };
+  return { state, reply: failed(state, failure).reply, isExecuted: false };
 }

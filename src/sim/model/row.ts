@@ -74,7 +74,7 @@ export interface Context {
   readonly principal: Caller;
   readonly limits: SessionLimits;
   /** Present only in the linearizability search, whose states are incomplete. */
-  readonly oracle?: Oracle;
+  readonly oracle?: Oracle | undefined;
 }
 
 export interface SessionLimits {
@@ -97,6 +97,7 @@ export const DEFAULT_CONTEXT: Context = {
   term: 0,
   ordinal: 0,
   principal: 'node',
+  oracle: undefined,
   limits: { maxSessions: 10_000, hasRoom: () => true },
 };
 

@@ -66,9 +66,16 @@ export function atTime(state: State, clusterTimeMs: number): State {
   return clusterTimeMs > state.clusterTimeMs ? { ...state, clusterTimeMs } : state;
 }
 
+/** Up to this length a loop is faster than a Buffer. The checkers convert short keys all the time. */
+const SHORT_BYTES = 12;
+
 /** Returns bytes as a string with one character for each byte. Such strings compare and sort like the bytes. */
 export function bytesText(bytes: Bytes): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
+  if (bytes.length > SHORT_BYTES)
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  let text = '';
+  for (const byte of bytes) text += String.fromCharCode(byte);
+  return text;
 }
 
 /** The inverse of `bytesText`. */

@@ -100,10 +100,11 @@ export function replayLog(
  * in the reply means that the request changed the store.
  */
 function slotOf(done: Pick<Slot, 'index' | 'ordinal' | 'operation' | 'reply'>, before: Revision): Slot {
-  const { revision } = done.reply;
+  const { index, ordinal, operation, reply } = done;
+  const { revision } = reply;
   const changed = revision > before;
   const position = changed ? positionOfChange(revision) : positionSeenAt(before);
-  return { ...done, position, changed, owner: null };
+  return { index, ordinal, operation, reply, position, changed, owner: null };
 }
 
 /** Returns the end of a lease, if the request ended one and deleted keys with it. */
