@@ -4,13 +4,11 @@
  * operation, such as a scan or a transaction, uses them together. Keys with the same lease are also in one group,
  * because the lease's expiry deletes them together.
  */
-import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
-import { targetOf } from '../model/fences.ts';
-import { isWrite } from '../model/operations.ts';
+import type { Bytes, Operation, Query } from '../../kv/contract/operation.ts';
+import { rangeOf, touchesOf } from '../../ops/access.ts';
 import { SESSION_ROWS } from '../model/sessions.ts';
 import { bytesText, NO_LEASE, prefixSpan, spanOf } from '../model/state.ts';
 import type { Span } from '../model/state.ts';
-import { partsOf } from '../model/txn.ts';
 import type { ClientOperation, History } from './history/history.ts';
 import { notModelled } from './history/not-modelled.ts';
 import { attachedLeases, grantedBy } from './lease-ends.ts';
@@ -29,9 +27,7 @@ export function partition(history: History): Partition[] {
   const ranges: Used[] = [];
   for (const [call, operation] of history.entries()) {
     for (const lease of leasesOf(operation)) groups.share(leases, lease, call);
-    for (const { start, end } of partsOf(
-      operation.type === 'read' ? operation.query : operation.operation,
-    ).flatMap(spansOf)) {
+    for (const { start, end } of spansOf(operation.type === 'read' ? operation.query : operation.operation)) {
       if (end === `${start}\0`) groups.share(keys, start, call);
       else ranges.push({ start, end, call });
     }
@@ -68,21 +64,14 @@ function joinOverlapping(groups: Groups, used: readonly Used[]): void {
   }
 }
 
-/** Returns the keys on which the result of an operation or step depends, without those of a transaction's steps. */
-function spansOf(part: Operation | TxnStep): readonly Span[] {
-  if (isWrite(part)) {
-    // The store appends digits to the key of a ticket. A fencing token depends on the first key of the lock's queue.
-    const own = part.type === 'put' && part.ticket !== undefined ? under(part.key) : spanOf(targetOf(part));
-    return part.fence === undefined ? [own] : [own, under(part.fence.line)];
-  }
-  if (part.type === 'get') return part.keys.map((start) => spanOf({ start, end: null }));
-  if (part.type === 'scan') return [spanOf(part.range)];
-  if (part.type === 'txn') return part.when.map(({ target }) => spanOf(target));
-  if (part.type === 'fenceSet') return [under(part.prefix), under(part.line)];
-  if (part.type === 'fenceRemove') return [under(part.prefix)];
-  if (part.type === 'leaseExpire' || part.type in SESSION_ROWS) return notModelled(part.type);
-  // Any other operation is searched together with all keys, which is slow but correct.
-  return part.type === 'past' || part.type.startsWith('lease') ? [] : [prefixSpan('')];
+/** Returns the keys on which the result of a request may depend. */
+function spansOf(request: Operation | Query): readonly Span[] {
+  if (request.type === 'fenceSet') return [under(request.prefix), under(request.line)];
+  if (request.type === 'fenceRemove') return [under(request.prefix)];
+  if (request.type === 'leaseExpire' || request.type in SESSION_ROWS) return notModelled(request.type);
+  return touchesOf(request).map((touch) =>
+    touch.isPrefix === true ? under(touch.key) : spanOf(rangeOf(touch)),
+  );
 }
 
 function under(prefix: Bytes): Span {

@@ -3,7 +3,8 @@
  * A missing row does not compile.
  *
  * A new write with a `key` needs only its row here. The checkers, transactions, fencing and the workload take the rest
- * from the row and from the operation's fields. Write `step` from the documentation, not from the code in src/kv.
+ * from the row and from the operation's description in src/ops. Write `step` from that description, not from the
+ * handler in src/kv, so that the two do not share mistakes.
  */
 import type {
   Bytes,
@@ -13,16 +14,18 @@ import type {
   Operation,
   WriteOperation,
 } from '../../kv/contract/operation.ts';
+import { isWrite } from '../../ops/index.ts';
+import type { OperationOf, OpName, WriteName } from '../../ops/index.ts';
 import { checkFence, FENCE_ROWS, withSequentialKey } from './fences.ts';
 import { LEASE_ROWS } from './leases.ts';
 import { meets } from './reads.ts';
-import type { Context, WriteGenerator, Name, Operations, Outcome, Result, Rows, Source } from './row.ts';
+import type { Context, WriteGenerator, Outcome, Result, Rows, Source } from './row.ts';
 import { SESSION_ROWS } from './sessions.ts';
 import { bytesText, find, list, NO_LEASE, textBytes, withoutRecords, withRecord } from './state.ts';
 import type { State } from './state.ts';
 import { runTxn } from './txn.ts';
 
-const MODEL: Rows<Name> = {
+const MODEL: Rows<OpName> = {
   put: {
     step(before, { key, value: given, conditions, returnPrevious, lease: wanted = NO_LEASE }, context) {
       const current = find(before.records, key);
@@ -155,19 +158,14 @@ export function failed(state: State, failure: Failure): Outcome {
   return { state, reply: { type: 'failure', revision: state.revision, failure } };
 }
 
-/** Whether the operation writes keys that it names. Such an operation may carry a fencing token. */
-export function isWrite(operation: { readonly type: string }): operation is WriteOperation {
-  return 'key' in operation || operation.type === 'delete';
-}
-
-function stepWrite(state: State, write: WriteOperation, context: Context): Result<WriteOperation['type']> {
+function stepWrite(state: State, write: WriteOperation, context: Context): Result<WriteName> {
   return checkFence(state, write, context) ?? stepRow(state, write.type, write, context);
 }
 
-function stepRow<N extends Name>(
+function stepRow<N extends OpName>(
   state: State,
   name: N,
-  operation: Operations[N],
+  operation: OperationOf<N>,
   context: Context,
 ): Result<N> {
   return MODEL[name].step(state, operation, context);

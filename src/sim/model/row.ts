@@ -7,20 +7,17 @@ import type {
   Failure,
   KeyRange,
   KvRecord,
-  Operation,
   PastQuery,
   PastResult,
   Reply,
   StepFailure,
   WriteOperation,
 } from '../../kv/contract/operation.ts';
+import type { OperationOf, OpName, ReplyOf, WriteName } from '../../ops/index.ts';
 import type { RandomStream } from '../kernel/random.ts';
 import type { Session, State } from './state.ts';
 
-export type Name = Operation['type'];
-export type Operations = { [N in Name]: Extract<Operation, { readonly type: N }> };
-type Replies = { [N in Name]: Extract<Reply, { readonly type: N }> };
-type Failures = { [N in Name]: N extends WriteOperation['type'] ? StepFailure : Failure };
+type Failures = { [N in OpName]: N extends WriteName ? StepFailure : Failure };
 
 export interface Outcome<R = Reply> {
   readonly state: State;
@@ -28,15 +25,15 @@ export interface Outcome<R = Reply> {
 }
 
 /** The new state and the response, or a failure. A failure has no state, because it changes nothing. */
-export type Result<N extends Name> = Outcome<Replies[N]> | Failures[N];
+export type Result<N extends OpName> = Outcome<ReplyOf<N>> | Failures[N];
 
-export type Rows<Names extends Name> = { readonly [N in Names]: Row<N> };
+export type Rows<Names extends OpName> = { readonly [N in Names]: Row<N> };
 
-interface Row<N extends Name> {
+interface Row<N extends OpName> {
   /** Applies the operation. If it is a write, the caller has already checked its fencing token. */
-  readonly step: (state: State, operation: Operations[N], context: Context) => Result<N>;
+  readonly step: (state: State, operation: OperationOf<N>, context: Context) => Result<N>;
   /** How the clients with a mixed workload draw this operation. Empty if other code in `sim/workload` sends it. */
-  readonly workload: N extends WriteOperation['type'] ? readonly WriteGenerator[] : readonly [];
+  readonly workload: N extends WriteName ? readonly WriteGenerator[] : readonly [];
 }
 
 /** One way to draw a random write. */

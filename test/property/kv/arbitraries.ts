@@ -19,6 +19,10 @@ import type {
   WriteOperation,
 } from '../../../src/kv/contract/operation.ts';
 import type { PageLimits } from '../../../src/kv/contract/request.ts';
+import { RandomSource } from '../../../src/sim/kernel/random.ts';
+import { generatorsOn } from '../../../src/sim/model/operations.ts';
+import { Memory } from '../../../src/sim/workload/requests/memory.ts';
+import { sourceOf } from '../../../src/sim/workload/requests/writes.ts';
 
 /**
  * Few different bytes, so that keys often collide. They include the smallest and the largest byte, and incomplete
@@ -111,8 +115,19 @@ const anyFreeWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
   },
 );
 
+const USES = ['registers', 'counters', 'set', 'txn'] as const;
+
+/** A write from the simulator's table of operations, so that a new operation is tested without a change here. */
+const anyWriteOfTable: fc.Arbitrary<WriteOperation> = fc
+  .tuple(fc.constantFrom(...USES.flatMap(generatorsOn)), fc.nat(), anyKey, anyValue)
+  .map(([{ draw }, seed, key, value]) => {
+    const source = sourceOf(new RandomSource(seed).stream('write'), new Memory(), () => '');
+    return draw({ ...source, key: () => key, value: () => value });
+  });
+
 const anyWrite: fc.Arbitrary<WriteOperation> = fc.oneof(
   { weight: 5, arbitrary: anyFreeWrite },
+  { weight: 1, arbitrary: anyWriteOfTable },
   {
     weight: 1,
     arbitrary: fc.tuple(anyFreeWrite, anyFence).map(([write, fence]) => ({ ...write, fence })),

@@ -10,12 +10,12 @@ import type {
   PutOperation,
   Query,
   QueryResult,
-  Read,
   Reply,
   StepResult,
   TxnOperation,
   TxnStep,
 } from '../../../kv/contract/operation.ts';
+import { isRead } from '../../../ops/index.ts';
 import { bytesText, NO_LEASE } from '../../model/state.ts';
 import { UNSTATED } from './history.ts';
 import type { Answer, ClientOperation } from './history.ts';
@@ -128,16 +128,12 @@ function txnText({ when, do: first, otherwise }: TxnOperation): string {
 }
 
 function stepsText(steps: readonly TxnStep[]): string {
-  return steps.map((step) => (isReadStep(step) ? queryText(step) : describeWrite(step))).join('; ');
-}
-
-function isReadStep(step: TxnStep): step is Read {
-  return step.type === 'get' || step.type === 'scan' || step.type === 'past';
+  return steps.map((step) => (isRead(step) ? queryText(step) : describeWrite(step))).join('; ');
 }
 
 function stepText(result: StepResult): string {
-  const isRead = result.type === 'get' || result.type === 'scan' || result.type === 'past';
-  return isRead ? resultText(result) : describeReply(result);
+  const isOfRead = result.type === 'get' || result.type === 'scan' || result.type === 'past';
+  return isOfRead ? resultText(result) : describeReply(result);
 }
 
 function rangeText({ start, end }: KeyRange): string {

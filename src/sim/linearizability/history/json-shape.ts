@@ -128,7 +128,15 @@ type Cases<D extends string, U extends Tagged<D>> = {
 
 /** Returns the JSON codec for a discriminated union. `by` is the name of the discriminant field. */
 export function union<D extends string, U extends Tagged<D>>(by: D, cases: Cases<D, U>): JsonShape<U> {
-  const kinds = new Map(Object.entries<object>(cases).map(([kind, fields]) => [kind, columnsOf(fields)]));
+  return derivedUnion(by, cases);
+}
+
+/** Like `union`, for cases that are computed from the description from which the type `U` is derived too. */
+export function derivedUnion<D extends string, U extends Tagged<D>>(
+  by: D,
+  cases: Readonly<Record<string, object>>,
+): JsonShape<U> {
+  const kinds = new Map(Object.entries(cases).map(([kind, fields]) => [kind, columnsOf(fields)]));
   return {
     encode: (value) => {
       const columns = kinds.get(value[by]);

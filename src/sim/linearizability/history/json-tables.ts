@@ -1,4 +1,7 @@
-/** The JSON codecs for the operations and answers in a history. Session operations are not supported yet. */
+/**
+ * The JSON codecs for the operations and answers in a history. Those of operations and their replies are derived from
+ * the descriptions in src/ops, with one codec for each type of field.
+ */
 import type {
   Compare,
   Condition,
@@ -17,13 +20,16 @@ import type {
   StepFailure,
   StepResult,
   Txn,
-  TxnReply,
   TxnStep,
 } from '../../../kv/contract/operation.ts';
+import { SPECS } from '../../../ops/index.ts';
+import type { FieldTypes, ReplyFieldTypes, Resolution } from '../../../ops/index.ts';
+import type { OpSpec, OptionalType } from '../../../ops/spec.ts';
 import { UNSTATED } from './history.ts';
 import {
   bigint,
   bytes,
+  derivedUnion,
   flag,
   lazy,
   list,
@@ -38,38 +44,6 @@ import {
 } from './json-shape.ts';
 import type { JsonFields, JsonShape } from './json-shape.ts';
 import { notModelled } from './not-modelled.ts';
-
-const MODELLED = [
-  'put',
-  'delete',
-  'increment',
-  'compact',
-  'txn',
-  'failure',
-  'get',
-  'scan',
-  'past',
-  'leaseGrant',
-  'leaseRenew',
-  'leaseRevoke',
-  'fenceSet',
-  'fenceRemove',
-] as const;
-type Modelled<T> = Extract<T, { readonly type: (typeof MODELLED)[number] }>;
-const STEP_FAILURES = [
-  'CONFLICT',
-  'NOT_A_COUNTER',
-  'COUNTER_OVERFLOW',
-  'COMPACTED',
-  'FUTURE_REVISION',
-  'DUPLICATE_KEY',
-  'LEASE_NOT_FOUND',
-  'FENCED',
-] as const;
-type ModelledStepFailure = Extract<StepFailure, { readonly code: (typeof STEP_FAILURES)[number] }>;
-type ModelledFailure =
-  | ModelledStepFailure
-  | Extract<Failure, { readonly code: 'TXN_FAILED' | 'LEASE_EXISTS' }>;
 
 export const unstated: JsonShape<number> = withDefault(number, UNSTATED);
 const optionalFlag = withDefault(flag, false);
@@ -112,20 +86,6 @@ const ticket: JsonShape<PutOperation['ticket']> = {
   decode: (json, path) => (optionalFlag.decode(json, path) ? true : undefined),
 };
 const fence = optional(record<Fence>({ line: bytes, token: number }));
-
-const writes = {
-  put: {
-    key: bytes,
-    value: valueOfPut,
-    conditions,
-    returnPrevious: optionalFlag,
-    lease: leaseOfPut,
-    ticket,
-    fence,
-  },
-  delete: { target: range, conditions, returnPrevious: optionalFlag, fence },
-  increment: { key: bytes, by: bigint, fence },
-};
 
 const get = { keys: list(bytes) };
 const scan = {
@@ -172,21 +132,59 @@ const readStep: JsonShape<ReadStep> = lazy(() =>
   union<'type', ReadStep>('type', { ...reads, txn: txnOf(readStep) }),
 );
 const txnStep: JsonShape<TxnStep> = lazy(() =>
-  union<'type', TxnStep>('type', { ...writes, ...reads, txn: txnOf(txnStep) }),
+  derivedUnion<'type', TxnStep>('type', { ...stepsOf(requests), ...reads }),
 );
 
-export const operationShape: JsonShape<Operation> = modelled<Operation>(
-  union<'type', Modelled<Operation>>('type', {
-    ...writes,
-    compact: { revision: number },
-    txn: txnOf(txnStep),
-    leaseGrant: { id: withDefault(bigint, 0n), ttlMs: unstated },
-    leaseRenew: { ids: list(bigint) },
-    leaseRevoke: { id: bigint },
-    fenceSet: { prefix: bytes, line: bytes },
-    fenceRemove: { prefix: bytes },
-  }),
-);
+const REQUEST_FIELDS: {
+  readonly [T in keyof FieldTypes]: JsonShape<FieldTypes[T] | (T extends OptionalType ? undefined : never)>;
+} = {
+  key: bytes,
+  value: bytes,
+  fencedPrefix: bytes,
+  valueOrKeep: valueOfPut,
+  target: range,
+  count: number,
+  revision: number,
+  int64: bigint,
+  ids: list(bigint),
+  renewedIds: list(bigint),
+  ttlMs: unstated,
+  sessionTtlMs: number,
+  secret: optional(bigint),
+  conditions,
+  returnPrevious: optionalFlag,
+  fence,
+  lease: leaseOfPut,
+  ticket,
+  compares: withDefault(compares, []),
+  steps: withDefault(list(txnStep), []),
+};
+
+type Cases = Readonly<Record<string, object>>;
+
+/** Returns the codecs of each operation's fields, by the operation's name. */
+function casesOf(codecsOf: (spec: OpSpec) => object): Cases {
+  return Object.fromEntries(Object.entries(SPECS).map(([name, spec]) => [name, codecsOf(spec)]));
+}
+
+function codecs<T extends string>(
+  fields: Readonly<Record<string, T>>,
+  table: Readonly<Record<T, object>>,
+): object {
+  return Object.fromEntries(Object.entries(fields).map(([name, type]) => [name, table[type]]));
+}
+
+/** Returns the cases that can be part of a transaction: the writes, and transactions. */
+function stepsOf(cases: Cases): Cases {
+  const names = Object.entries(SPECS).filter(([, spec]) => spec.who === 'keys');
+  return Object.fromEntries(names.map(([name]) => [name, cases[name] ?? {}]));
+}
+
+const described = casesOf((spec) => codecs(spec.request, REQUEST_FIELDS));
+/** A grant may omit its id, so that the cluster chooses one. */
+const requests = { ...described, leaseGrant: { ...described['leaseGrant'], id: withDefault(bigint, 0n) } };
+
+export const operationShape: JsonShape<Operation> = derivedUnion<'type', Operation>('type', requests);
 
 export const queryShape: JsonShape<Query> = union<'type', Query>('type', { ...reads, txn: txnOf(readStep) });
 
@@ -199,36 +197,25 @@ const stepFailureFields = {
   DUPLICATE_KEY: {},
   LEASE_NOT_FOUND: { lease: bigint },
   FENCED: { current: nullable(number) },
+  RESULT_TOO_LARGE: { limit: number },
 };
-const stepFailures = union<'code', ModelledStepFailure>('code', stepFailureFields);
-const stepFailure: JsonShape<StepFailure> = {
-  encode: (value) => (isModelledStep(value) ? stepFailures.encode(value) : notModelled(value.code)),
-  decode: stepFailures.decode,
-};
-const failures = union<'code', ModelledFailure>('code', {
+type WrittenFailure = StepFailure | Extract<Failure, { readonly code: 'TXN_FAILED' | 'LEASE_EXISTS' }>;
+const failureFields = {
   ...stepFailureFields,
-  TXN_FAILED: { at: text, cause: stepFailure },
+  TXN_FAILED: { at: text, cause: union<'code', StepFailure>('code', stepFailureFields) },
   LEASE_EXISTS: { lease: bigint },
-});
+};
+const failures = union<'code', WrittenFailure>('code', failureFields);
+/** The failures of sessions and quotas have no JSON form. */
 const failure: JsonShape<Failure> = {
-  encode: (value) => (isModelledFailure(value) ? failures.encode(value) : notModelled(value.code)),
+  encode: (value) => (hasForm(value) ? failures.encode(value) : notModelled(value.code)),
   decode: failures.decode,
 };
 
-function isModelledFailure(value: Failure): value is ModelledFailure {
-  const { code } = value;
-  return code === 'TXN_FAILED' || code === 'LEASE_EXISTS' || isModelledStep(value);
+function hasForm(value: Failure): value is WrittenFailure {
+  return value.code in failureFields;
 }
 
-function isModelledStep(value: Failure): value is ModelledStepFailure {
-  return STEP_FAILURES.some((code) => code === value.code);
-}
-
-const written = {
-  put: { revision: unstated, previous: optionalRecord },
-  delete: { revision: unstated, deleted: number, previous: withDefault(list(stored), []) },
-  increment: { revision: unstated, value: bigint },
-};
 const records = { records: list(nullable(stored)) };
 const page = { records: list(stored), count: number, more: optionalFlag };
 type PresentResult = Extract<QueryResult, { readonly type: 'get' | 'scan' }>;
@@ -242,41 +229,31 @@ const shown = {
 };
 
 const stepResult: JsonShape<StepResult> = lazy(() =>
-  union<'type', StepResult>('type', { ...written, ...shown, txn: done }),
+  derivedUnion<'type', StepResult>('type', { ...stepsOf(replies), ...shown }),
 );
-const done: JsonFields<Omit<TxnReply, 'type'>> = {
-  revision: unstated,
-  succeeded: flag,
+
+const REPLY_FIELDS: { readonly [T in keyof ReplyFieldTypes]: JsonShape<ReplyFieldTypes[T]> } = {
+  count: number,
+  counts: list(number),
+  int64: bigint,
+  ids: list(bigint),
+  bool: flag,
+  record: optionalRecord,
+  records: withDefault(list(stored), []),
   results: list(stepResult),
+  resolution: lazy(() => union<'type', Resolution>('type', { applied: { reply: replyShape }, never: {} })),
 };
 
-export const replyShape: JsonShape<Reply> = modelled<Reply>(
-  union<'type', Modelled<Reply>>('type', {
-    ...written,
-    compact: { revision: unstated, floor: number },
-    txn: done,
-    failure: { revision: unstated, failure },
-    leaseGrant: { revision: unstated, lease: bigint, ttlMs: unstated },
-    leaseRenew: { revision: unstated, ttlsMs: list(number) },
-    leaseRevoke: { revision: unstated, deleted: number },
-    fenceSet: { revision: unstated },
-    fenceRemove: { revision: unstated, removed: flag },
-  }),
-);
+const replies = casesOf((spec) => ({ revision: unstated, ...codecs(spec.reply, REPLY_FIELDS) }));
 
-export const resultShape: JsonShape<QueryResult> = union<'type', QueryResult>('type', {
-  ...shown,
-  txn: done,
-  failure: { failure },
+export const replyShape: JsonShape<Reply> = derivedUnion<'type', Reply>('type', {
+  ...replies,
+  leaseGrant: { ...replies['leaseGrant'], ttlMs: unstated },
+  failure: { revision: unstated, failure },
 });
 
-function modelled<T extends { readonly type: string }>(shape: JsonShape<Modelled<T>>): JsonShape<T> {
-  return {
-    encode: (value) => (isModelled(value) ? shape.encode(value) : notModelled(value.type)),
-    decode: shape.decode,
-  };
-}
-
-function isModelled<T extends { readonly type: string }>(value: T): value is Modelled<T> {
-  return MODELLED.some((type) => type === value.type);
-}
+export const resultShape: JsonShape<QueryResult> = derivedUnion<'type', QueryResult>('type', {
+  ...shown,
+  txn: { ...replies['txn'] },
+  failure: { failure },
+});
