@@ -27,11 +27,6 @@ const HELD_FOR_SMALL = 1 / 4;
 /** Extra memory, as a fraction of `heldBytesMax`, that is reserved for requests that keep a lease or session alive. */
 const HELD_FOR_RENEWALS = 1 / 16;
 /**
- * Limits the memory of one caller's open requests to: `TIMES_FREE` × the caller's weight × the free request memory. So
- * a single caller of weight 1 can use 3/4 of all request memory, and two such callers can use 3/7 each.
- */
-const TIMES_FREE = 3;
-/**
  * The maximum total size of the unanswered lease and session renewals on one connection. Renewals have priority, so
  * without a limit one connection could delay all other requests. The limit is large enough to renew every lease that
  * can exist; only duplicate renewals can exceed it.
@@ -107,10 +102,10 @@ export class Admission {
     }
     const forSmall = hasOwnPlaces || bytes <= SMALL_BYTES ? HELD_FOR_SMALL : 0;
     const most = this.#heldBytesMax * (1 + forSmall + (hasOwnPlaces ? HELD_FOR_RENEWALS : 0));
-    const free = most - this.#requests.bytes - bytes;
-    if (free < 0) return 'the open requests of all clients fill the memory that this node has for them';
-    const own = this.#requests.bytesOf(caller);
-    if (own === 0 || own + bytes <= TIMES_FREE * this.#requests.weightOf(caller) * free) return null;
+    const exceeded = this.#requests.memory.exceeded(caller, bytes, most);
+    if (exceeded === null) return null;
+    if (exceeded === 'pool')
+      return 'the open requests of all clients fill the memory that this node has for them';
     return `the open requests of ${caller} fill the memory that this node has for one caller`;
   }
 

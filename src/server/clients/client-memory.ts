@@ -14,11 +14,12 @@
  *
  * In both cases, connections without credentials go first. So they cannot make a node disconnect any other client.
  */
-import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
+import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
 import type { HostClock } from '../contract/host.ts';
 import type { AnswerMemory } from '../contract/loop-io.ts';
+import { type Account, Budget } from '../scheduling/budget.ts';
 
 /**
  * When a memory limit is exceeded, clients are disconnected until usage has fallen to this fraction of the limit.
@@ -38,21 +39,12 @@ const SHARE_FOR_REQUESTS = 1 / 2;
 const STALLED_MS = 30_000;
 const LOOK_EVERY_MS = 1_000;
 
-/** The memory used by unread answers, summed over all connections of one caller (client identity). */
-interface CallerShare {
-  /** null stands for all connections that have shown no credentials. */
-  readonly caller: Caller | null;
-  readonly weight: number;
-  clients: number;
-  bytes: number;
-}
-
 /** What a client's memory is used for: answers that it has not read yet, or its requests and open calls. */
 type Use = 'answers' | 'requests';
 
 /** The memory that one client holds, either for its answers or for its requests. */
 export class Held {
-  readonly share: CallerShare;
+  readonly account: Account;
   readonly disconnect: () => void;
   readonly use: Use;
   sentBytes = 0;
@@ -64,8 +56,8 @@ export class Held {
   movedAt: Millis;
   isOpen = true;
 
-  constructor(share: CallerShare, movedAt: Millis, disconnect: () => void, use: Use) {
-    this.share = share;
+  constructor(account: Account, movedAt: Millis, disconnect: () => void, use: Use) {
+    this.account = account;
     this.movedAt = movedAt;
     this.disconnect = disconnect;
     this.use = use;
@@ -87,11 +79,9 @@ export class ClientMemory implements AnswerMemory {
   readonly #bytesMax: number;
   readonly #clock: Pick<HostClock, 'now' | 'schedule'>;
   readonly #hasRoomAgain: () => void;
-  readonly #weights: CallerWeights | undefined;
   readonly #clients = new Set<Held>();
-  readonly #shares = new Map<Caller | null, CallerShare>();
-  #answerBytes = 0;
-  #requestBytes = 0;
+  /** A principal may hold as much for answers as is free. Its share of `requests` is not limited here. */
+  readonly #pools: Readonly<Record<Use, Budget>>;
   /** The size of answers that were created in this event-loop turn and are not sent yet. */
   #comingBytes = 0;
   /** True while a read is waiting for memory for its answer. */
@@ -100,7 +90,7 @@ export class ClientMemory implements AnswerMemory {
 
   /** `hasRoomAgain` is called when memory may have become free after a read had to wait for it. */
   constructor({ bytesMax, clock, hasRoomAgain, weights }: ClientMemoryParts) {
-    this.#weights = weights;
+    this.#pools = { answers: new Budget(1, weights), requests: new Budget(1, weights) };
     this.#bytesMax = bytesMax;
     this.#clock = clock;
     this.#hasRoomAgain = hasRoomAgain;
@@ -111,14 +101,7 @@ export class ClientMemory implements AnswerMemory {
    * `caller` is null for a connection that has shown no credentials.
    */
   opened(caller: Caller | null, disconnect: () => void, use: Use = 'answers'): Held {
-    let share = this.#shares.get(caller);
-    if (share === undefined) {
-      const weight = caller === null ? 1 : weightOf(this.#weights, caller);
-      share = { caller, weight, clients: 0, bytes: 0 };
-      this.#shares.set(caller, share);
-    }
-    share.clients += 1;
-    const held = new Held(share, this.#clock.now(), disconnect, use);
+    const held = new Held(this.#pools[use].open(caller), this.#clock.now(), disconnect, use);
     this.#clients.add(held);
     return held;
   }
@@ -128,8 +111,7 @@ export class ClientMemory implements AnswerMemory {
     this.holds(held, 0, 0);
     held.isOpen = false;
     this.#clients.delete(held);
-    held.share.clients -= 1;
-    if (held.share.clients === 0) this.#shares.delete(held.share.caller);
+    this.#pools[held.use].close(held.account);
     if (this.#clients.size > 0) return;
     this.#cancelLook?.();
     this.#cancelLook = null;
@@ -144,11 +126,7 @@ export class ClientMemory implements AnswerMemory {
         ? held.bytes === 0 || change < 0
         : held.sentBytes === 0 || sentBytes < held.sentBytes;
     if (moves) held.movedAt = this.#clock.now();
-    if (held.use === 'requests') this.#requestBytes += change;
-    else {
-      this.#answerBytes += change;
-      held.share.bytes += change;
-    }
+    this.#pools[held.use].reserve(held.account, change);
     held.sentBytes = sentBytes;
     held.waitingBytes = waitingBytes;
     if (change < 0) this.#tellWaiting();
@@ -158,8 +136,8 @@ export class ClientMemory implements AnswerMemory {
   receives(held: Held, bytes: number): void {
     this.holds(held, 0, bytes);
     const bytesMax = this.#bytesMax * SHARE_FOR_REQUESTS;
-    if (this.#requestBytes > bytesMax)
-      this.#disconnectWhile(() => this.#requestBytes > bytesMax * SHARE_LEFT, 'requests');
+    if (this.#pools.requests.bytes > bytesMax)
+      this.#disconnectWhile(() => this.#pools.requests.bytes > bytesMax * SHARE_LEFT, 'requests');
     this.makeRoom();
   }
 
@@ -170,17 +148,16 @@ export class ClientMemory implements AnswerMemory {
   }
 
   get #allBytes(): number {
-    return this.#answerBytes + this.#requestBytes;
+    return this.#pools.answers.bytes + this.#pools.requests.bytes;
   }
 
   /**
    * Returns true if there is memory to answer a read of this caller. If not, its reads must wait for `hasRoomAgain`.
    */
   hasRoomFor(caller: Caller): boolean {
-    const left = this.#bytesMax * SHARE_FOR_READS - this.#answerBytes - this.#comingBytes;
-    if (left > this.#answerBytes) return true;
-    const share = this.#shares.get(caller);
-    if (left > 0 && (share === undefined || share.bytes <= share.weight * left)) return true;
+    const { answers } = this.#pools;
+    const maxBytes = this.#bytesMax * SHARE_FOR_READS - this.#comingBytes;
+    if (answers.bytes < maxBytes && answers.exceeded(caller, 0, maxBytes) === null) return true;
     this.#isWaitedFor = true;
     this.#lookLater();
     return false;
@@ -221,7 +198,7 @@ export class ClientMemory implements AnswerMemory {
   /** Disconnects clients while `isNeeded` returns true, in the order that the table at the top of this file gives. */
   #disconnectWhile(isNeeded: () => boolean, use: Use): void {
     const holding = [...this.#clients].filter(
-      (held) => held.bytes > 0 && (held.use === use || held.share.caller === null),
+      (held) => held.bytes > 0 && (held.use === use || held.account.principal === null),
     );
     for (const held of greatestHoldersFirst(holding.toSorted(WITHIN_CALLER[use]))) {
       if (!isNeeded()) return;
@@ -247,12 +224,12 @@ const WITHIN_CALLER: Readonly<Record<Use, (one: Held, other: Held) => number>> =
  * are gone. The connections of one caller keep their order.
  */
 function greatestHoldersFirst(connections: readonly Held[]): readonly Held[] {
-  const totals = new Map<CallerShare, number>();
+  const totals = new Map<Account, number>();
   const ranked = connections.toReversed().map((held) => {
-    const { share } = held;
-    const total = (totals.get(share) ?? 0) + held.bytes;
-    totals.set(share, total);
-    return { held, rank: share.caller === null ? Number.MAX_VALUE : total / share.weight };
+    const { account } = held;
+    const total = (totals.get(account) ?? 0) + held.bytes;
+    totals.set(account, total);
+    return { held, rank: account.principal === null ? Number.MAX_VALUE : total / account.weight };
   });
   return ranked
     .toReversed()

@@ -10,6 +10,7 @@ import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { ClientMessage, RequestId, WantedLevel } from '../../wire/messages/client-protocol.ts';
 import { isRenewal } from '../../wire/operations/write-priority.ts';
+import { Budget } from '../scheduling/budget.ts';
 import type { ConnectionId } from './loop-io.ts';
 import { queryBytes } from './query-bytes.ts';
 
@@ -100,24 +101,17 @@ const LOOK_EVERY_MS = 5;
 /** The estimated memory of a request in bytes, excluding its encoded write operation or its query. */
 const REQUEST_OVERHEAD_BYTES = 256;
 
-/** The load of one caller: its weight, its connections with open requests, and the memory of those requests. */
-interface Load {
-  readonly weight: number;
-  connections: number;
-  bytes: number;
-}
+/** One principal may hold three times the request memory that is free, so three quarters if it is alone. */
+const TIMES_FREE = 3;
 
 export class RequestTable {
   /** The current time, updated at each event and each event-loop turn. */
   now: Millis = 0;
+  /** The memory of the open requests. Each connection with open requests holds its principal's account. */
+  readonly memory: Budget;
   readonly #open = new Map<ConnectionId, SequenceMap<ClientRequest>>();
   readonly #emptied = new EmptiedMaps();
-  #bytes = 0;
   readonly #weights: CallerWeights | undefined;
-  /** The load of each caller that has open requests. */
-  readonly #busy = new Map<Caller, Load>();
-  /** The sum of the weights of all callers that have open requests. */
-  #busyWeight = 0;
   readonly #counts = { write: 0, read: 0 };
   /** A lower bound for the earliest deadline of all open requests. */
   #nextDeadline: Millis = Number.POSITIVE_INFINITY;
@@ -127,15 +121,8 @@ export class RequestTable {
   /** `abandoned` is called for each request whose client no longer waits for the answer. */
   constructor(weights?: CallerWeights, abandoned: (request: ClientRequest) => void = () => {}) {
     this.#weights = weights;
+    this.memory = new Budget(TIMES_FREE, weights);
     this.#abandoned = abandoned;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  bytesOf(caller: Caller): number {
-    return this.#busy.get(caller)?.bytes ?? 0;
   }
 
   get count(): number {
@@ -171,20 +158,15 @@ export class RequestTable {
     return bytes;
   }
 
-  /** Returns the weight of a caller: a caller with weight N gets N times the normal share. */
-  weightOf(caller: Caller): number {
-    return weightOf(this.#weights, caller);
-  }
-
   /**
    * Returns how many open requests a connection may have as its fair share of the node's limit (the parameter `of`).
    * The limit is divided among the active callers by weight. Each caller's part is then divided equally among that
    * caller's active connections.
    */
   fairShare({ connection, caller }: Sender, of: number): number {
-    const busy = this.#busy.get(caller)?.connections ?? 0;
-    const weight = this.weightOf(caller);
-    const all = this.#busyWeight + (busy === 0 ? weight : 0);
+    const busy = this.memory.accountOf(caller)?.holders ?? 0;
+    const weight = weightOf(this.#weights, caller);
+    const all = this.memory.openWeight + (busy === 0 ? weight : 0);
     return (of * weight) / all / (busy + (this.inFlight(connection) === 0 ? 1 : 0));
   }
 
@@ -195,21 +177,11 @@ export class RequestTable {
   add(request: ClientRequest): void {
     const requests = this.#open.get(request.connection);
     if (requests === undefined) throw new Error(`request on unknown connection ${request.connection}`);
-    const load = this.#busy.get(request.caller) ?? this.#beginLoad(request.caller);
-    if (requests.size === 0) load.connections += 1;
+    const held = requests.size === 0 ? undefined : this.memory.accountOf(request.caller);
+    this.memory.reserve(held ?? this.memory.open(request.caller), heldBytes(request));
     requests.set(request.id, request);
     this.#counts[request.kind] += 1;
-    const bytes = heldBytes(request);
-    load.bytes += bytes;
-    this.#bytes += bytes;
     this.#nextDeadline = Math.min(this.#nextDeadline, request.deadline);
-  }
-
-  #beginLoad(caller: Caller): Load {
-    const load = { weight: this.weightOf(caller), connections: 0, bytes: 0 };
-    this.#busy.set(caller, load);
-    this.#busyWeight += load.weight;
-    return load;
   }
 
   /** Closes a request. Returns true if the request was still open; the code that calls this must then answer it. */
@@ -219,16 +191,10 @@ export class RequestTable {
     const requests = this.#open.get(request.connection);
     requests?.delete(request.id);
     this.#counts[request.kind] -= 1;
-    const bytes = heldBytes(request);
-    this.#bytes -= bytes;
-    const load = this.#busy.get(request.caller);
-    if (load === undefined) return true;
-    load.bytes -= bytes;
-    if (requests?.size === 0) load.connections -= 1;
-    if (load.connections === 0) {
-      this.#busy.delete(request.caller);
-      this.#busyWeight -= load.weight;
-    }
+    const account = this.memory.accountOf(request.caller);
+    if (account === undefined) return true;
+    this.memory.reserve(account, -heldBytes(request));
+    if (requests?.size === 0) this.memory.close(account);
     return true;
   }
 

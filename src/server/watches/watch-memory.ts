@@ -2,13 +2,13 @@
  * Limits the memory for the watches of all clients. A limit on the number of watches would not be enough, because the
  * keys of a watched range may be long.
  */
-import { type Caller, weightOf } from '../../kv/contract/caller.ts';
 import type { KeyRange } from '../../kv/contract/operation.ts';
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { Sender } from '../contract/requests.ts';
 import { watchBytesMax } from '../config/memory.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { Refusal } from '../authorization/request-checks.ts';
+import { type Account, Budget } from '../scheduling/budget.ts';
 
 /** The estimated memory of one watch, without the keys of its range. */
 const WATCH_BYTES = 1_400;
@@ -22,14 +22,11 @@ const COPIES = 2;
  * may be this many bytes times `watchesPerConnectionMax`.
  */
 const RANGE_BYTES_ON_AVERAGE = 1024;
-/**
- * One caller (client identity) may use this many times as much watch memory as it leaves for other callers, so three
- * quarters of the total. The factor is multiplied by the caller's configured weight.
- */
-const TIMES_LEFT = 3;
+/** One principal may hold three times the watch memory that is free, so three quarters if it is alone. */
+const TIMES_FREE = 3;
 
 interface Connection {
-  readonly caller: Caller;
+  readonly account: Account;
   rangeBytes: number;
   watches: number;
 }
@@ -37,11 +34,11 @@ interface Connection {
 export class WatchMemory {
   readonly #limits: NodeLimits;
   readonly #connections = new Map<ConnectionId, Connection>();
-  readonly #callers = new Map<Caller, number>();
-  #bytes = 0;
+  readonly #budget: Budget;
 
   constructor(limits: NodeLimits) {
     this.#limits = limits;
+    this.#budget = new Budget(TIMES_FREE, limits.callerWeights);
   }
 
   /** Returns the error if another watch on `range` would exceed a memory limit, or null if it fits. */
@@ -52,22 +49,23 @@ export class WatchMemory {
       return full(`the keys in the watched ranges of this connection have ${ownMax} bytes, its limit`);
     }
     const allMax = watchBytesMax(this.#limits);
-    const timesLeft = TIMES_LEFT * weightOf(this.#limits.callerWeights, caller);
-    const callerMax = Math.floor((allMax * timesLeft) / (timesLeft + 1));
-    const bytes = heldBytes(rangeBytes);
-    if ((this.#callers.get(caller) ?? 0) + bytes > callerMax) {
-      return full(`the watches of ${caller} use ${callerMax} bytes of memory, the limit for one caller`);
-    }
-    if (this.#bytes + bytes <= allMax) return null;
+    const exceeded = this.#budget.exceeded(caller, heldBytes(rangeBytes), allMax);
+    if (exceeded === null) return null;
+    if (exceeded === 'share')
+      return full(`the watches of ${caller} fill the memory that this node has for one caller`);
     return full(`the watches of all clients use ${allMax} bytes of memory, the limit of this node`);
   }
 
   add({ connection, caller }: Sender, range: KeyRange): void {
-    const own = this.#connections.get(connection) ?? { caller, rangeBytes: 0, watches: 0 };
+    const own = this.#connections.get(connection) ?? {
+      account: this.#budget.open(caller),
+      rangeBytes: 0,
+      watches: 0,
+    };
     this.#connections.set(connection, own);
     own.rangeBytes += rangeBytesOf(range);
     own.watches += 1;
-    this.#count(caller, heldBytes(rangeBytesOf(range)));
+    this.#budget.reserve(own.account, heldBytes(rangeBytesOf(range)));
   }
 
   /** Releases the memory counted for a watch. `rangeBytes` is the size of its range when it was added. */
@@ -76,15 +74,10 @@ export class WatchMemory {
     if (own === undefined) return;
     own.rangeBytes -= rangeBytes;
     own.watches -= 1;
-    if (own.watches === 0) this.#connections.delete(connection);
-    this.#count(own.caller, -heldBytes(rangeBytes));
-  }
-
-  #count(caller: Caller, bytes: number): void {
-    const held = (this.#callers.get(caller) ?? 0) + bytes;
-    if (held === 0) this.#callers.delete(caller);
-    else this.#callers.set(caller, held);
-    this.#bytes += bytes;
+    this.#budget.reserve(own.account, -heldBytes(rangeBytes));
+    if (own.watches > 0) return;
+    this.#connections.delete(connection);
+    this.#budget.close(own.account);
   }
 }
 

@@ -231,7 +231,7 @@ test('a client that fills the memory for requests leaves a part of it to others'
   while (node.offer(small));
   for (const operation of [large, small]) expect(node.offer(operation, MODEST)).toBe(true);
   for (const request of node.queue) node.table.settle(request);
-  expect([node.table.bytes, node.table.bytesOf(from(GREEDY).caller)]).toEqual([0, 0]);
+  expect([node.table.memory.bytes, node.table.memory.accountOf(from(GREEDY).caller)]).toEqual([0, undefined]);
 });
 
 test('the first request of a client may use the whole memory for requests', () => {
@@ -301,7 +301,7 @@ test('the size of a request is computed once, because a transaction is encoded f
   const request = readRequest(from(MODEST), { ...ask, query }, 0);
   table.add(request);
   table.settle(request);
-  expect(table.bytes).toBe(0);
+  expect(table.memory.bytes).toBe(0);
   expect(looks).toBeLessThanOrEqual(1);
 });
 
