@@ -23,7 +23,6 @@ import { HEADER_BYTES_MAX, PacedSocket } from './grpc/paced-socket.ts';
 import { abort, refuse, refuseMethod, serveGrpc } from './grpc/server.ts';
 import { EtcdError, etcdError, GRPC } from './contract/status.ts';
 import { Links } from './link/links.ts';
-import { SEVERAL, type TurnHost, Turns } from './link/turns.ts';
 import { BY_GATEWAY_PATH, BY_GRPC_PATH } from './methods/table.ts';
 import { OpenCall } from './open-call.ts';
 import type { Admit, EtcdNode, Sender } from './contract/node.ts';
@@ -48,7 +47,15 @@ const ANSWER_TIMEOUT_MS = 300_000;
 const PAGE_PATH = '/kv/range';
 const NOT_FOR_PAGES = `a request with an Origin needs the header "${ORDER_HEADER}: 1", which web pages cannot add`;
 
-interface AdapterHost extends TurnHost {
+/** The adapter charges its time to this principal if several clients share one connection. It is never paused. */
+const SEVERAL: Caller = 'node';
+
+interface AdapterHost {
+  /**
+   * Resolves when the node's scheduler lets the principal run a small piece of work. The adapter awaits it before each
+   * piece, so that Raft heartbeats and other clients are not delayed.
+   */
+  readonly wait: (principal: Caller) => Promise<void>;
   readonly schedule: Clock['schedule'];
   readonly openAccount: OpenAccount;
 }
@@ -65,15 +72,13 @@ export class EtcdAdapter {
   readonly #host: AdapterHost;
   readonly #requestBytesMax: number;
   readonly #server: Http2Server;
-  readonly #turns: Turns;
   readonly #links: Links;
   readonly #sessions = new Map<Socket, ServerHttp2Session>();
 
   constructor(node: EtcdNode, host: AdapterHost, requestBytesMax: number) {
     this.#node = node;
     this.#host = host;
-    this.#turns = new Turns(host);
-    this.#links = new Links(this.#turns);
+    this.#links = new Links(host.wait);
     this.#requestBytesMax = requestBytesMax;
     this.#server = createServer({
       // Raise the memory limit of an HTTP/2 connection (in MiB). With the default of 10, Node.js refuses new calls
@@ -105,7 +110,7 @@ export class EtcdAdapter {
       if (!('code' in sender)) caller = caller === null || caller === sender.caller ? sender.caller : SEVERAL;
       return sender;
     };
-    const turn = async (): Promise<void> => await this.#turns.take(caller ?? address);
+    const turn = async (): Promise<void> => await this.#host.wait(caller ?? address);
     this.#server.once('session', (session) => {
       const { schedule, openAccount } = this.#host;
       const connection = new GrpcConnection(socket, session, { schedule, openAccount, turn });

@@ -312,11 +312,11 @@ export const SERVER = [
   },
   {
     name: 'server-watch-told-twice',
-    harm: 'Watches that are behind are served before the others. A watch that catches up in a turn receives the changes of that turn twice.',
+    harm: 'A watch that has caught up from history follows new changes before the others have been sent the earlier ones, and receives those twice.',
     file: 'src/server/watches/watches.ts',
-    find: 'this.#tellFollowers(now); this.#serveBehind(now);',
-    replace: 'this.#serveBehind(now); this.#tellFollowers(now);',
-    finder: { test: 'test/unit/server/watches/watches.test.ts' },
+    find: 'if (watch.at === changes.end && !this.#untold.isThere) watch.at = null;',
+    replace: 'if (watch.at === changes.end) watch.at = null;',
+    finder: { test: 'test/property/server/watches.property.test.ts' },
   },
   {
     name: 'server-wrong-minority-wins',

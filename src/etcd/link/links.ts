@@ -6,7 +6,6 @@ import type { Socket } from 'node:net';
 import type { Connect } from '../../api/connection.ts';
 import type { Caller } from '../../kv/contract/caller.ts';
 import { NodeLink } from './node-link.ts';
-import type { Turns } from './turns.ts';
 
 interface Connecting {
   readonly caller: Caller;
@@ -27,10 +26,11 @@ const LINKS_MAX = 256;
 export class Links {
   /** The links, indexed first by TCP connection, then by client identity and address. */
   readonly #links = new Map<Socket, Map<string, NodeLink>>();
-  readonly #turns: Turns;
+  readonly #wait: (principal: Caller) => Promise<void>;
 
-  constructor(turns: Turns) {
-    this.#turns = turns;
+  /** `wait` resolves when the principal may run its next piece of work. */
+  constructor(wait: (principal: Caller) => Promise<void>) {
+    this.#wait = wait;
   }
 
   of(socket: Socket, { caller, address = '', connect }: Connecting): NodeLink {
@@ -49,7 +49,7 @@ export class Links {
     // If the node forcibly disconnects this client, close its TCP connection too. Otherwise the responses that the
     // client has not read would stay in memory.
     const onTerminate = (): void => void socket.destroy();
-    const link = new NodeLink({ connect, turn: () => this.#turns.take(caller), onTerminate });
+    const link = new NodeLink({ connect, turn: () => this.#wait(caller), onTerminate });
     links.set(sender, link);
     return link;
   }

@@ -46,6 +46,7 @@ import type {
   WriteRequest,
 } from '../contract/requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
+import type { Micros } from '../scheduling/lane.ts';
 import { Watches } from '../watches/watches.ts';
 import type { WritePath } from '../writes/write-path.ts';
 
@@ -59,12 +60,6 @@ interface ClientConnectionsOptions
   > {
   readonly members: MemberDirectory;
 }
-
-/**
- * The minimum cost that is charged for one record in the answer to a read, in bytes. Finding and sending even a tiny
- * record takes about 3 µs, the same time as sending this many bytes.
- */
-const BYTES_PER_RECORD = 768;
 
 const TRAIL_IS_BEHIND =
   'too many administrative actions wait for the audit file of this node; try again, and check its disk if this lasts';
@@ -347,11 +342,8 @@ export class ClientConnections {
     return false;
   }
 
-  /**
-   * Sends the result of a read to its client. Returns the cost of the answer in bytes: its estimated size, but at least
-   * `BYTES_PER_RECORD` for each record. Returns 0 if the result was not sent.
-   */
-  answerRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): number {
+  /** Sends the result of a read to its client. Returns the cost of the answer, or 0 if it was not sent. */
+  answerRead(request: ReadRequest, level: ReadLevel, ageMs: Millis, found: AnyQueryResult): Micros {
     const denial = this.#denialSince(request);
     if (denial !== null) {
       const sender = this.#clients.get(request.connection);
@@ -367,10 +359,8 @@ export class ClientConnections {
     const { term } = this.#view;
     const { revision } = this.#machine;
     const answer = { type: 'answer', id, term, revision, level, ageMs, result } as const;
-    const cost = Math.max(messageBytes(answer), BYTES_PER_RECORD * recordCount(result));
-    this.#reads.room.sent(connection, cost);
     this.#ports.toClient(connection, answer);
-    return cost;
+    return this.#reads.room.sent(request.caller, messageBytes(answer), recordCount(result));
   }
 
   /**

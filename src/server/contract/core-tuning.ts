@@ -1,5 +1,6 @@
 /** Internal limits and delays of the Raft core and the node's event loop, with the reason for each value. */
 import { sharesOf } from '../config/memory-shares.ts';
+import type { SchedulerOptions } from '../scheduling/scheduler.ts';
 
 export interface CoreTuning {
   readonly commitDelayMs: number;
@@ -8,7 +9,8 @@ export interface CoreTuning {
   readonly windowBytes: number;
   readonly appendBytesMax: number;
   readonly entryBytesMax: number;
-  readonly stepsPerTurn: number;
+  /** Overrides the scheduler's budgets for a turn. */
+  readonly budgets?: SchedulerOptions['budgets'];
   readonly uncommittedBytesMax: number;
   readonly tailBytesMax: number;
   readonly checkInvariants: 'all' | 'cheap';
@@ -52,11 +54,6 @@ export const CORE_LIMITS: AllTuning = {
    * of a frame between peers (transport/peers/link-tuning.ts).
    */
   entryBytesMax: 64 * 1024,
-  /**
-   * The state machine executes at most this many steps (units of about 2 µs of work) in one event-loop turn, about 4 ms
-   * in total. So a deletion that takes seconds is spread over many turns, with heartbeats and votes in between.
-   */
-  stepsPerTurn: 2_048,
   /**
    * The size limit for uncommitted entries in the log. It must be the same on all nodes, whatever their memory. A
    * follower with a lower limit than the leader's could refuse the entries that it needs to catch up.

@@ -13,6 +13,7 @@ import type { AccessRules } from '../authorization/access-rules.ts';
 import type { KeyRanges } from '../authorization/key-ranges.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { Meters } from '../metrics/meters.ts';
+import type { Scheduler } from '../scheduling/scheduler.ts';
 import type { LoopAudit } from './audit.ts';
 import type { LoopTap } from './host.ts';
 
@@ -95,6 +96,7 @@ export interface LoopPorts {
   toPeer(peer: MemberId, message: PeerMessage): void;
   toClient(connection: ConnectionId, message: NodeResponse): void;
   readonly answerMemory: AnswerMemory;
+  readonly scheduler: Scheduler;
   /** Closes a client connection after its queued messages have been sent. */
   closeClient(connection: ConnectionId): void;
   stopped(): void;
@@ -126,11 +128,6 @@ export interface NodeLoopOptions {
   readonly heldBytesMax: number;
   /** The size limit for writes that the leader has proposed but not committed yet. See `WritePath`. */
   readonly proposedBytesMax: number;
-  /**
-   * The maximum number of steps (units of about 2 µs of work) that the state machine executes in one event-loop turn.
-   * See `Applier`.
-   */
-  readonly stepsPerTurn: number;
   readonly history: HistoryKept;
   /**
    * The highest cluster time in the stored log and in the restored state. Cluster time is the timestamp, in

@@ -1,14 +1,17 @@
 /**
  * Sends large bodies of HTTP responses with backpressure. A page of values can be six times as large in JSON as in
  * memory, and thousands of pages may be requested at once. So a body is encoded in pieces, each after the previous
- * piece was flushed. Each turn of the event loop encodes one piece, round-robin among the callers. Other requests and
- * heartbeats are handled in between. Large request bodies are read piece by piece in the same round-robin queue.
+ * piece was flushed. The pieces run in the scheduler's lane `io`, so that other requests and heartbeats are handled in
+ * between. Large request bodies are read piece by piece in the same lane.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
+import type { ServerResponse } from 'node:http';
+import type { Caller } from '../../kv/contract/caller.ts';
 import type { ClientMemory, Held } from '../clients/client-memory.ts';
-import { CallerTurns } from '../contract/caller-turns.ts';
-import type { HostClock } from '../contract/host.ts';
+import type { IoLane } from '../scheduling/io-lane.ts';
+import type { Micros } from '../scheduling/lane.ts';
+
+/** The cost of one piece of a body, with the system call that sends or receives it. */
+const PIECE_US: Micros = 1_000;
 
 export interface Body {
   /** The bytes of memory that the body holds until its last piece is created. */
@@ -26,25 +29,17 @@ interface Sending {
 
 export class HttpBodies {
   readonly memory: ClientMemory;
-  readonly #endOfTurn: HostClock['endOfTurn'];
-  /**
-   * The round-robin queue of body pieces that can be processed now. A request is queued when more of its body has
-   * arrived, and a response when its previous piece was flushed.
-   */
-  readonly #ready: CallerTurns<IncomingMessage | ServerResponse, () => void>;
-  #isScheduled = false;
+  readonly #lane: IoLane;
 
-  constructor(memory: ClientMemory, { endOfTurn }: Pick<HostClock, 'endOfTurn'>, weights?: CallerWeights) {
-    this.#ready = new CallerTurns(weights);
+  constructor(memory: ClientMemory, lane: IoLane) {
     this.memory = memory;
-    this.#endOfTurn = endOfTurn;
+    this.#lane = lane;
   }
 
-  /** Resolves when the next piece of the request's body may be read. */
-  async turnOf(request: IncomingMessage, caller: Caller): Promise<void> {
+  /** Resolves when the next piece of a request's body may be read. */
+  async turnOf(caller: Caller): Promise<void> {
     await new Promise<void>((resolve) => {
-      this.#ready.add(caller, request, resolve);
-      this.#schedule();
+      this.#lane.run(caller, PIECE_US, resolve);
     });
   }
 
@@ -53,7 +48,6 @@ export class HttpBodies {
     const untaken = this.#follow(response, caller);
     if (untaken === null) return;
     const sending = { caller, response, pieces: body.pieces[Symbol.iterator](), untaken };
-    response.once('close', () => this.#ready.take(caller, response));
     this.memory.holds(untaken, 0, body.bytes);
     this.memory.makeRoom();
     this.#continue(sending);
@@ -80,20 +74,19 @@ export class HttpBodies {
   }
 
   #continue(sending: Sending): void {
-    const { caller, response } = sending;
+    const { caller: principal, response } = sending;
     if (response.destroyed) return;
-    this.#ready.add(caller, response, () => this.#sendPiece(sending));
-    this.#schedule();
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled || this.#ready.isEmpty) return;
-    this.#isScheduled = true;
-    this.#endOfTurn(() => {
-      this.#isScheduled = false;
-      this.#ready.takeFirst()?.();
-      this.#schedule();
-    });
+    const forget = (): void => this.#lane.delete(task);
+    const run = (): 'done' => {
+      response.off('close', forget);
+      this.#lane.charge(principal, PIECE_US);
+      this.#sendPiece(sending);
+      return 'done';
+    };
+    const task = { principal, run };
+    // The task holds the body's memory, so it must not outlast the response.
+    response.once('close', forget);
+    this.#lane.add(task);
   }
 
   #sendPiece(sending: Sending): void {

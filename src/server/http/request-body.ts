@@ -27,7 +27,7 @@ export async function readBody(
       if (bytes > bytesMax) break;
       // Yield to other work before copying more of a large body. Copying hundreds of bodies at once would block
       // heartbeats long enough to cause an election.
-      if (bytes > FIRST_BYTES) await bodies.turnOf(request, caller);
+      if (bytes > FIRST_BYTES) await bodies.turnOf(caller);
       if (bytes > body.length) body = grown(body, Math.max(bytes, 2 * body.length));
       piece.copy(body, bytes - piece.length);
       memory.receives(held, body.length);

@@ -6,11 +6,11 @@ import type { OpenConnection } from '../../api/connection.ts';
 import { EtcdAdapter, EtcdError, GRPC } from '../../etcd/index.ts';
 import type { Admit, EtcdCluster, EtcdNode, OpenAccount, Sender } from '../../etcd/index.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
-import type { BulkPauses } from '../clients/bulk-pauses.ts';
 import type { ClientMemory } from '../clients/client-memory.ts';
 import type { HostClock, NodeHost } from '../contract/host.ts';
 import type { SenderOfCall } from '../contract/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
+import type { IoLane } from '../scheduling/io-lane.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { notReady } from '../status/readiness.ts';
 import { actionsOf } from './etcd-actions.ts';
@@ -25,9 +25,7 @@ export interface EtcdOwner {
   readonly clock: HostClock;
   /** Whether the ports use TLS. */
   readonly isSecure: boolean;
-  /** Returns true while more than one caller (client identity) is using the node. */
-  readonly isShared: () => boolean;
-  readonly pauses: BulkPauses;
+  readonly io: IoLane;
   readonly memory: ClientMemory;
   status(): NodeStatus;
 }
@@ -80,9 +78,9 @@ export class EtcdPort implements EtcdNode {
   }
 
   #opened(): EtcdAdapter {
-    const { clock, isShared, pauses, requestBytesMax } = this.#owner;
-    const { now, endOfTurn, schedule } = clock;
-    const host = { now, endOfTurn, schedule, isShared, pauses, openAccount: this.#openAccount };
+    const { clock, io, requestBytesMax } = this.#owner;
+    const wait = io.wait.bind(io);
+    const host = { schedule: clock.schedule, wait, openAccount: this.#openAccount };
     this.#adapter ??= new EtcdAdapter(this, host, requestBytesMax);
     return this.#adapter;
   }

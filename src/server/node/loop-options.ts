@@ -18,7 +18,7 @@ export function loopOptions(
   { tap, rules, coreTuning: changes }: NodeHost,
   meters: Meters,
 ): NodeLoopOptions {
-  const { entryBytesMax, stepsPerTurn, openMin, openAtFirst, proposedBytesMax, heldBytesMax } = coreTuning(
+  const { entryBytesMax, openMin, openAtFirst, proposedBytesMax, heldBytesMax } = coreTuning(
     settings.memoryBytes,
     changes,
   );
@@ -30,7 +30,6 @@ export function loopOptions(
     },
     limits: settings.limits,
     entryBytesMax,
-    stepsPerTurn,
     openMin,
     openAtFirst,
     proposedBytesMax,

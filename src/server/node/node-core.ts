@@ -299,6 +299,7 @@ export class NodeCore implements RunningCore {
         this.#effects.toClient(connection, message);
       },
       answerMemory: this.#effects.answerMemory,
+      scheduler: this.#effects.scheduler,
       closeClient: (connection) => this.#effects.closeClient(connection),
       stopped: () => this.#effects.stopped(),
       roomBytes: () => (this.#effects.freeBytes() ?? Infinity) - diskReserveBytes,

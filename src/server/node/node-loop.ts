@@ -72,6 +72,8 @@ export class NodeLoop {
     this.#raft = raft;
     this.#machine = machine;
     this.#ports = ports;
+    // An earlier loop of this node may have queued tasks in the turn in which it halted.
+    ports.scheduler.dropLoopTasks();
     this.#meters = options.meters;
     this.#tap = options.tap;
     this.#view = new LeaderView(options.facts.self, now);
@@ -205,8 +207,7 @@ export class NodeLoop {
       case 'clientSlow':
         return this.#clients.isSlow(event.connection, event.isSlow, now);
       case 'answersTaken':
-        this.#reads.room.lookAgain();
-        return this.#clients.watches.lookAgain();
+        return this.#ports.scheduler.memoryFreed();
       case 'peerUp':
         this.#view.linkUp(event.peer);
         if (this.#clients.members.learn(event.peer, event.client)) this.#clients.publishTopology();
@@ -240,6 +241,7 @@ export class NodeLoop {
 
   /** Called when the loop has stopped permanently. Writes the audit records of writes that are still unanswered. */
   halted(): void {
+    this.#ports.scheduler.dropLoopTasks();
     this.#clients.halted();
   }
 
@@ -251,6 +253,7 @@ export class NodeLoop {
     this.#lostTime.called(now);
     this.#raft.step({ type: 'wake' }, now);
     this.#lostTime.turn(now);
+    this.#ports.scheduler.beginTurn(now);
     if (this.#applier.isBehind) this.#apply([], now, () => this.#betweenEntries(now));
     this.#reads.turn(now);
     this.#clients.expire(now);
@@ -274,7 +277,7 @@ export class NodeLoop {
     }
     if (this.#isRelyingOnLeader && !this.#leaderless.turnAway(now, this.#writes, this.#reads, this.#clients))
       coreWakeAt = now;
-    if (!this.#machine.isUnfinished) this.#clients.watches.turn(now);
+    if (!this.#machine.isUnfinished) this.#serveState(now);
     this.#reads.turnLong(now, this.#applier);
     this.#stopping.check(now);
     this.#tap?.turned();
@@ -297,7 +300,7 @@ export class NodeLoop {
       this.#keeper.wakeAt,
       this.#deadlines.wakeAt,
       this.#promotions.wakeAt,
-      this.#applier.isBehind ? now : Number.POSITIVE_INFINITY,
+      this.#applier.isBehind || this.#ports.scheduler.hasWork ? now : Number.POSITIVE_INFINITY,
     );
   }
 
@@ -360,8 +363,15 @@ export class NodeLoop {
    * and compacted history would otherwise stay in memory until the backlog is gone.
    */
   #betweenEntries(now: Millis): void {
-    this.#clients.watches.turn(now);
+    this.#serveState(now);
     this.#keeper.turn(now, this.#clients.watches.told, this.#applier.bytes);
+  }
+
+  /** Serves watches and waiting reads. */
+  #serveState(now: Millis): void {
+    this.#clients.watches.beforeServing();
+    this.#ports.scheduler.serveState();
+    this.#clients.watches.afterServing(now);
   }
 
   #apply(entries: readonly Entry[], now: Millis, resumed?: () => void): void {

@@ -8,14 +8,10 @@
  * fails if another process uses its name, if a disk operation fails, or if an invariant is broken.
  */
 import type { OpenConnection } from '../../api/connection.ts';
-import { clientFrameBytesMax } from '../../wire/defaults.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
 import type { QuorateError } from '../../wire/errors.ts';
 import type { Genesis } from '../../wire/messages/peer-protocol.ts';
 import type { AccessRules } from '../authorization/access-rules.ts';
-import { ClientMemory } from '../clients/client-memory.ts';
-import { ClientPort } from '../clients/client-port.ts';
-import { FrameIntake } from '../clients/frame-intake.ts';
 import { ReconnectDelays } from '../clients/reconnect-delays.ts';
 import { serveWebSocket } from '../clients/websocket-adapter.ts';
 import { AskedChanges } from '../cluster/asked-changes.ts';
@@ -23,7 +19,6 @@ import type { MemberWish } from '../cluster/changes.ts';
 import { type InitOptions, InitRequests, type InitResult } from '../cluster/init-requests.ts';
 import { openOwnDirectory } from '../cluster/own-directory.ts';
 import { Peers } from '../cluster/peers.ts';
-import { untakenBytesMax } from '../config/memory.ts';
 import type { NodeSettings } from '../config/settings.ts';
 import { Deferred } from '../contract/deferred.ts';
 import { asQuorateError, interruption } from '../contract/failures.ts';
@@ -40,6 +35,7 @@ import { DescriptorWatch } from '../space/descriptor-watch.ts';
 import { DiskWatch } from '../space/disk-watch.ts';
 import { HeapWatch } from '../space/heap-watch.ts';
 import type { NodeCondition, NodeStatus } from '../status/node-status.ts';
+import { type ClientParts, clientParts } from './client-parts.ts';
 import { CoreLifecycle } from './core-lifecycle.ts';
 import { describeNode, serves, type Start, startNow } from './describe-node.ts';
 import { EtcdPort, isForGateway } from './etcd-port.ts';
@@ -53,9 +49,7 @@ export class RunningNode {
   readonly #ready = new Deferred<void>();
   readonly #failed = new Deferred<QuorateError>();
   readonly #stopped = new Deferred<void>();
-  readonly #memory: ClientMemory;
-  readonly #clients: ClientPort;
-  readonly #intake: FrameIntake;
+  readonly #clients: ClientParts;
   readonly #reconnects = new ReconnectDelays();
   readonly #http: HttpRequests;
   readonly #etcd: EtcdPort;
@@ -84,21 +78,8 @@ export class RunningNode {
     this.#recentEvents = new RecentEvents(log, host.clock, settings);
     this.#log = this.#recentEvents.log;
     const { limits } = settings;
-    this.#memory = new ClientMemory({
-      bytesMax: untakenBytesMax(limits),
-      clock: host.clock,
-      hasRoomAgain: () => this.core?.post({ type: 'answersTaken' }),
-      weights: limits.callerWeights,
-    });
-    const frameBytesMax = clientFrameBytesMax(limits.requestBytesMax);
-    this.#intake = new FrameIntake({ frameBytesMax }, host.clock, limits.callerWeights);
-    this.#clients = new ClientPort({
-      post: (event) => this.core?.post(event),
-      limits: settings.limits,
-      noteActive: (caller) => this.#intake.noteActive(caller),
-      clock: host.clock,
-      memory: this.#memory,
-    });
+    this.#clients = clientParts(limits, host, (event) => this.core?.post(event));
+    const { memory, scheduler } = this.#clients;
     this.#changes = new AskedChanges({
       clock: host.clock,
       raft: () => (this.#closing === null ? (this.core?.raft ?? null) : null),
@@ -119,7 +100,7 @@ export class RunningNode {
         changeMembers: (wish, timeoutMs) => this.#changes.make(wish, timeoutMs),
       },
       settings.limits,
-      new HttpBodies(this.#memory, host.clock, limits.callerWeights),
+      new HttpBodies(memory, scheduler.io),
     );
     this.#inits = new InitRequests(host.clock, {
       identity: () => this.#directory?.identity ?? null,
@@ -131,9 +112,8 @@ export class RunningNode {
       askedBy: (...from) => this.#http.askedBy(...from),
       logIn: host.logIn,
       clock: host.clock,
-      isShared: () => this.#intake.isShared,
-      pauses: this.#intake.pauses,
-      memory: this.#memory,
+      io: scheduler.io,
+      memory,
       isSecure: (settings.tls ?? null) !== null,
       requestBytesMax: limits.requestBytesMax,
       status: () => this.status(),
@@ -200,7 +180,12 @@ export class RunningNode {
   async open(): Promise<void> {
     this.#listeners = await this.#host.bind(this.#settings, {
       onClient: (socket, caller, address) =>
-        serveWebSocket(socket, { caller, address, protocol: 'websocket' }, this.#connect, this.#intake),
+        serveWebSocket(
+          socket,
+          { caller, address, protocol: 'websocket' },
+          this.#connect,
+          this.#clients.intake,
+        ),
       onPeer: (socket, id) => (this.#peers === null ? socket.terminate() : this.#peers.accept(socket, id)),
       onHttp: (request, response, ...from) => {
         if (isForGateway(request)) this.#etcd.answer(request, response, ...from);
@@ -239,13 +224,13 @@ export class RunningNode {
 
   /** Opens a connection for the adapter of any protocol. Throws if the node has lost its data or is still starting. */
   readonly #connect: OpenConnection = (client, adapter) => {
-    if (this.core !== null) return this.#clients.open(client, adapter);
+    if (this.core !== null) return this.#clients.port.open(client, adapter);
     throw this.#reconnects.rejection(this.#recovering, this.#waitingFor(), this.#host.clock.now());
   };
 
   #disconnectAll(reason: QuorateError): void {
-    this.#intake.close();
-    this.#clients.closeAll(reason);
+    this.#clients.intake.close();
+    this.#clients.port.closeAll(reason);
     this.#http.interrupt(reason);
     this.#changes.look();
   }
@@ -361,9 +346,10 @@ export class RunningNode {
         featureLevel: () => peers.members.level,
         voters: () => peers.members.voters,
         toPeer: (peer, message) => peers.send(peer, message),
-        toClient: (connection, message) => this.#clients.send(connection, message),
-        answerMemory: this.#memory,
-        closeClient: (connection) => this.#clients.close(connection),
+        toClient: (connection, message) => this.#clients.port.send(connection, message),
+        answerMemory: this.#clients.memory,
+        scheduler: this.#clients.scheduler,
+        closeClient: (connection) => this.#clients.port.close(connection),
         flush: () => this.#endOfTurn(),
         stopped: () => this.#stopped.resolve(),
         freeBytes: () => this.#disk.freeBytes,
@@ -381,8 +367,8 @@ export class RunningNode {
 
   #endOfTurn(): void {
     this.#peers?.flush();
-    this.#intake.turned();
-    this.#clients.flush();
+    this.#clients.scheduler.io.flushed();
+    this.#clients.port.flush();
     this.#changes.look();
     const { core } = this;
     const loss = core === null ? null : this.#recentEvents.turn(core);
@@ -435,7 +421,7 @@ export class RunningNode {
       life: this.#life,
       peers: this.#peers,
       recentEvents: this.#recentEvents,
-      connections: this.#clients.count,
+      connections: this.#clients.port.count,
       freeBytes: this.#disk.freeBytes,
       heap: this.#heap?.status ?? null,
       accessRules: this.#host.rules ?? null,

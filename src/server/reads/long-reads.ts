@@ -8,11 +8,12 @@
  *   long reads         ▓▓▓▓ a ▓▓▓▓           ▓▓ b ▓▓
  *   applying entries              ▓▓▓▓▓▓▓▓▓▓▓       ▓▓▓▓▓▓▓
  */
-import type { CallerWeights } from '../../kv/contract/caller.ts';
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { ReadQueues } from './read-queues.ts';
 import type { ReadRequest } from '../contract/requests.ts';
+import type { Micros } from '../scheduling/lane.ts';
+import { type Scheduler, STEP_US } from '../scheduling/scheduler.ts';
 
 /**
  * No entries are applied while a long read runs. If more than this many bytes of committed entries pile up, the read is
@@ -24,18 +25,13 @@ const ENTRIES_BYTES_MAX = 16 * 1024 * 1024;
  * seconds, and writes time out after five by default.
  */
 const HELD_MS_MAX: Millis = 4_000;
+/** A read that finishes within this time is answered at once. Most read-only transactions are that short. */
+const SHORT_US: Micros = 128;
 /**
- * A read that finishes within this many steps of work (about 2 µs each) is answered at once, without queueing. Most
- * read-only transactions are that short.
+ * The cost of trying to answer a read at once and then having to queue it. The cost is high because the attempt may
+ * have loaded a whole page of keys.
  */
-const FEW_STEPS = 64;
-/**
- * The cost, in steps of about 2 µs, of trying to answer a read at once and then having to queue it. The cost is high
- * because the attempt may have loaded a whole page of keys.
- */
-const VAIN_STEPS = 256;
-/** Converts the size of an answer into steps of work: encoding and sending this many bytes takes about 2 µs. */
-const BYTES_PER_STEP = 512;
+const VAIN_US: Micros = 512;
 
 /** The entries that wait to be applied. */
 export interface EntriesWaiting {
@@ -47,41 +43,40 @@ export interface EntriesWaiting {
 export interface LongRead {
   readonly request: ReadRequest;
   readonly work: Iterator<unknown, AnyQueryResult>;
-  /** Sends the result to the client, and returns the size of the answer in bytes. */
-  readonly answer: (result: AnyQueryResult) => number;
+  /** Sends the result to the client, and returns the cost of sending it. */
+  readonly answer: (result: AnyQueryResult) => Micros;
 }
 
 export class LongReads {
-  readonly #stepsPerTurn: number;
+  readonly #lanes: Pick<Scheduler, 'reads' | 'longReads'>;
   readonly #waiting: ReadQueues;
   #current: LongRead | null = null;
+  #now: Millis = 0;
   #begunAt: Millis = 0;
   /** Since when the current read has kept committed entries from being applied; null if no entries wait for it. */
   #holdsUpSince: Millis | null = null;
   /** Until this time, applying committed entries has priority over beginning the next long read. */
   #restsUntil: Millis = 0;
   #isOpen = false;
-  /**
-   * The work budget that is left in this event-loop turn for trying new reads without queueing them, in steps of about
-   * 2 µs.
-   */
-  #aheadSteps: number;
 
-  /** `stepsPerTurn` is the work that long reads may do in one event-loop turn, in steps of about 2 µs. */
-  constructor(stepsPerTurn: number, weights?: CallerWeights) {
-    this.#waiting = new ReadQueues(weights);
-    this.#stepsPerTurn = stepsPerTurn;
-    this.#aheadSteps = stepsPerTurn;
+  /**
+   * To start a queued read, this object calls `ask`. That callback checks the read again, and passes it to `take` if it
+   * may still run.
+   */
+  constructor(lanes: Pick<Scheduler, 'reads' | 'longReads'>, ask: (request: ReadRequest) => void) {
+    this.#lanes = lanes;
+    this.#waiting = new ReadQueues(lanes.longReads, (request) => {
+      this.#begunAt = this.#now;
+      this.#isOpen = true;
+      ask(request);
+      this.#isOpen = false;
+      this.#continue();
+    });
   }
 
   /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
   get holdsState(): boolean {
     return this.#current !== null;
-  }
-
-  /** Whether a long read is running or queued, so that the event loop should run again at once. */
-  get isWanted(): boolean {
-    return this.#current !== null || !this.#waiting.isEmpty;
   }
 
   /**
@@ -101,72 +96,58 @@ export class LongReads {
       this.#current = read;
       return;
     }
-    const steps = advance(read, Math.min(FEW_STEPS, this.#aheadSteps));
-    this.#aheadSteps -= steps ?? VAIN_STEPS;
-    if (steps === null) this.#waiting.push(read.request);
+    const { reads, longReads } = this.#lanes;
+    const spent = advance(read, Math.min(SHORT_US, longReads.maxUs));
+    reads.charge(read.request.caller, spent?.workUs ?? VAIN_US);
+    if (spent === null) this.#waiting.push(read.request);
   }
 
-  /**
-   * Runs long reads until the work budget of one event-loop turn is used up. To start a queued read, this method calls
-   * `ask`. That callback checks the read again, and passes it to `take` if it may still run.
-   */
-  turn(now: Millis, entries: EntriesWaiting, ask: (request: ReadRequest) => void): void {
+  /** Runs long reads until the budget of their lane is used up. */
+  turn(now: Millis, entries: EntriesWaiting): void {
+    if (this.#current === null && !this.#lanes.longReads.hasWork) return;
+    this.#now = now;
     if (this.#current === null || !entries.isBehind) this.#holdsUpSince = null;
     else this.#holdsUpSince ??= now;
     const isTooLong = this.#holdsUpSince !== null && now - this.#holdsUpSince > HELD_MS_MAX;
     if (this.#current !== null && (isTooLong || entries.waitingBytes > ENTRIES_BYTES_MAX)) {
       this.#waiting.push(this.#current.request);
-      this.#end(now);
+      this.#end();
     }
-    this.#aheadSteps = this.#stepsPerTurn;
-    let stepsLeft = this.#stepsPerTurn;
-    while (stepsLeft > 0) {
-      if (this.#current === null && now < this.#restsUntil && entries.isBehind) return;
-      const read = this.#current ?? this.#next(now, ask);
-      if (read === null) return;
-      const steps = advance(read, stepsLeft);
-      if (steps !== null || read.request.settled) this.#end(now);
-      stepsLeft -= steps ?? stepsLeft;
-    }
+    this.#continue();
+    const isResting = now < this.#restsUntil && entries.isBehind;
+    if (this.#current === null && !isResting) this.#lanes.longReads.serve();
   }
 
-  #takeFirst(): ReadRequest | undefined {
-    for (let { first } = this.#waiting; first !== null; { first } = this.#waiting) {
-      const queue = this.#waiting.take(first);
-      const request = queue?.takeFirst();
-      if (queue !== undefined && queue.length > 0) this.#waiting.add(first, queue);
-      if (request !== undefined) return request;
-    }
-    return undefined;
+  /** Continues the current read. A read that does not finish uses up the lane's budget, so that no other one begins. */
+  #continue(): void {
+    const read = this.#current;
+    if (read === null) return;
+    const { longReads } = this.#lanes;
+    const { caller } = read.request;
+    const spent = advance(read, longReads.leftUs(caller));
+    if (spent !== null) longReads.charge(caller, spent.workUs + spent.answerUs);
+    else if (!read.request.settled) return longReads.charge(caller, longReads.maxUs);
+    this.#end();
   }
 
-  #next(now: Millis, ask: (request: ReadRequest) => void): LongRead | null {
-    this.#begunAt = now;
-    while (this.#current === null) {
-      const request = this.#takeFirst();
-      if (request === undefined) return null;
-      this.#isOpen = true;
-      ask(request);
-      this.#isOpen = false;
-    }
-    return this.#current;
-  }
-
-  #end(now: Millis): void {
+  #end(): void {
     this.#current = null;
     this.#holdsUpSince = null;
-    this.#restsUntil = now + (now - this.#begunAt);
+    this.#restsUntil = this.#now + (this.#now - this.#begunAt);
   }
 }
 
 /**
- * Runs a read for at most `stepsMax` steps, and answers it if it finishes. Returns the steps used, including those for
- * the answer, or null if the read is unfinished or its client no longer waits.
+ * Runs a read for at most `maxUs`, and answers it if it finishes. Returns the cost of both, or null if the read is
+ * unfinished or its client no longer waits.
  */
-function advance({ request, work, answer }: LongRead, stepsMax: number): number | null {
-  for (let steps = 1; steps <= stepsMax && !request.settled; steps += 1) {
+function advance(
+  { request, work, answer }: LongRead,
+  maxUs: Micros,
+): { readonly workUs: Micros; readonly answerUs: Micros } | null {
+  for (let spentUs = 0; spentUs < maxUs && !request.settled; spentUs += STEP_US) {
     const { done, value } = work.next();
-    if (done === true) return steps + answer(value) / BYTES_PER_STEP;
+    if (done === true) return { workUs: spentUs + STEP_US, answerUs: answer(value) };
   }
   return null;
 }

@@ -48,7 +48,7 @@ interface ReadPathParts {
   readonly ports: LoopPorts;
   readonly machine: ReadMachine;
   readonly answers: ReadAnswers;
-  readonly options: Pick<NodeLoopOptions, 'heartbeatMs' | 'stepsPerTurn' | 'limits'>;
+  readonly options: Pick<NodeLoopOptions, 'heartbeatMs'>;
 }
 
 export class ReadPath {
@@ -84,8 +84,7 @@ export class ReadPath {
     this.#state = new StateReads({
       machine,
       answers,
-      memory: ports.answerMemory,
-      options,
+      ports,
       askAgain: (...late) => this.#answerLate(...late),
     });
     this.#heartbeatMs = options.heartbeatMs;
@@ -106,7 +105,7 @@ export class ReadPath {
   }
 
   get wakeAt(): Millis {
-    if (this.#state.isWanted) return 0;
+    if (this.#state.holdsState) return 0;
     const idle = !this.#hasToAsk || this.#question !== null;
     const askAt = idle || this.#notBefore === 0 ? Number.POSITIVE_INFINITY : this.#notBefore;
     return Math.min(askAt, this.#bounded.wakeAt);
@@ -147,12 +146,11 @@ export class ReadPath {
   }
 
   /**
-   * Serves waiting reads. Call this before request deadlines are checked, so that a bounded read fails as too stale and
-   * not with a general timeout.
+   * Serves waiting bounded reads. Call this before request deadlines are checked, so that such a read fails as too stale
+   * and not with a general timeout.
    */
   turn(now: Millis): void {
     this.#bounded.turn(now);
-    this.#state.turn(now);
   }
 
   /** Continues long reads. Called at the end of each event-loop turn, after all other work. */

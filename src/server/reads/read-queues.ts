@@ -1,63 +1,70 @@
-/**
- * Queues waiting reads, with one queue for each connection. Callers (client identities) are served round-robin, and so
- * are the connections of each caller.
- */
-import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
-import { CallerTurns } from '../contract/caller-turns.ts';
+/** Queues waiting reads. The queue of each connection is one task in a lane of the scheduler. */
 import type { ConnectionId } from '../contract/loop-io.ts';
 import type { ReadRequest, Sender } from '../contract/requests.ts';
 import { WaitingList } from '../contract/waiting-list.ts';
+import type { Lane, Task } from '../scheduling/lane.ts';
 
-type Queue = WaitingList<ReadRequest>;
-
-export class ReadQueues {
-  readonly #turns: CallerTurns<ConnectionId, Queue>;
-
-  constructor(weights: CallerWeights | undefined) {
-    this.#turns = new CallerTurns(weights);
-  }
-
-  get isEmpty(): boolean {
-    return this.#turns.isEmpty;
-  }
-
-  /** The connection to serve next; null if no reads wait. */
-  get first(): Sender | null {
-    return this.firstOf(() => true);
-  }
-
-  /** Returns the next connection to serve among the callers that `mayBeAnswered` accepts, or null. */
-  firstOf(mayBeAnswered: (caller: Caller) => boolean): Sender | null {
-    const first = this.#turns.firstOf(mayBeAnswered);
-    return first === null ? null : { caller: first.caller, connection: first.key };
-  }
-
-  queueOf({ caller, connection }: Sender): Queue | undefined {
-    return this.#turns.find(caller, connection);
-  }
-
-  /**
-   * Removes and returns the queue of a connection. In the round-robin, this counts as serving the connection's caller
-   * once.
-   */
-  take({ caller, connection }: Sender): Queue | undefined {
-    return this.#turns.take(caller, connection);
-  }
-
-  /** Adds the queue of a connection behind the other connections of the same caller. */
-  add({ caller, connection }: Sender, queue: Queue): void {
-    this.#turns.add(caller, connection, queue);
-  }
-
-  push(request: ReadRequest): void {
-    const queue = this.queueOf(request);
-    if (queue === undefined) this.add(request, queueOf([request]));
-    else queue.push(request);
-  }
+interface Queue extends Task {
+  readonly requests: WaitingList<ReadRequest>;
+  isPaused: boolean;
 }
 
-export function queueOf(requests: readonly ReadRequest[]): Queue {
-  const queue = new WaitingList<ReadRequest>();
-  for (const request of requests) queue.push(request);
-  return queue;
+export class ReadQueues {
+  readonly #lane: Lane;
+  readonly #serve: (request: ReadRequest) => void;
+  readonly #queues = new Map<ConnectionId, Queue>();
+
+  /** `serve` is called for each read when the lane has time for it. */
+  constructor(lane: Lane, serve: (request: ReadRequest) => void) {
+    this.#lane = lane;
+    this.#serve = serve;
+  }
+
+  /** A connection that has not been served since it began to wait goes ahead of its principal's other connections. */
+  push(request: ReadRequest): void {
+    const queue = this.#queueOf(request);
+    queue.requests.push(request);
+    if (!queue.isPaused) this.#lane.add(queue, 'urgent');
+  }
+
+  isPaused(connection: ConnectionId): boolean {
+    return this.#queues.get(connection)?.isPaused ?? false;
+  }
+
+  /** Keeps the reads of a connection waiting until `resume` is called. */
+  pause(sender: Sender): void {
+    const queue = this.#queueOf(sender);
+    queue.isPaused = true;
+    this.#lane.delete(queue);
+  }
+
+  resume(connection: ConnectionId): void {
+    const queue = this.#queues.get(connection);
+    if (queue === undefined) return;
+    queue.isPaused = false;
+    if (queue.requests.length > 0) this.#lane.add(queue);
+    else this.forget(connection);
+  }
+
+  forget(connection: ConnectionId): void {
+    const queue = this.#queues.get(connection);
+    if (queue !== undefined) this.#lane.delete(queue);
+    this.#queues.delete(connection);
+  }
+
+  #queueOf({ connection, caller }: Sender): Queue {
+    const known = this.#queues.get(connection);
+    if (known !== undefined) return known;
+    const requests = new WaitingList<ReadRequest>();
+    const run = (): 'done' | 'more' => {
+      const request = requests.takeFirst();
+      if (request !== undefined) this.#serve(request);
+      if (requests.length > 0) return 'more';
+      if (!queue.isPaused) this.#queues.delete(connection);
+      return 'done';
+    };
+    const queue: Queue = { principal: caller, requests, isPaused: false, run };
+    this.#queues.set(connection, queue);
+    return queue;
+  }
 }

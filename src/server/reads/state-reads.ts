@@ -1,5 +1,5 @@
 /**
- * Answers reads from the current state machine, once the limits on answer bytes allow it (answer-room.ts). A short read
+ * Answers reads from the current state machine, once the scheduler and memory allow it (answer-room.ts). A short read
  * is answered at once, and a long read is computed in steps (long-reads.ts).
  */
 import type { AnyQueryResult } from '../../kv/contract/operation.ts';
@@ -9,9 +9,10 @@ import type { Millis } from '../../raft/contract/types.ts';
 import type { ReadLevel } from '../../wire/messages/client-protocol.ts';
 import { AnswerRoom } from './answer-room.ts';
 import { type EntriesWaiting, LongReads } from './long-reads.ts';
-import type { AnswerMemory, NodeLoopOptions } from '../contract/loop-io.ts';
+import type { LoopPorts } from '../contract/loop-io.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 import { WaitingList } from '../contract/waiting-list.ts';
+import type { Micros } from '../scheduling/lane.ts';
 
 export type ReadMachine = Pick<StateMachine, 'revision' | 'appliedIndex' | 'isUnfinished'>;
 
@@ -22,16 +23,15 @@ export interface ReadAnswers {
    * reflects the state at the first step.
    */
   ask(request: ReadRequest, level: ReadLevel, ageMs: Millis): Steps<AnyQueryResult>;
-  /** Sends the result to the client, and returns the size of the answer in bytes. */
-  answer(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): number;
+  /** Sends the result to the client, and returns the cost of sending it. */
+  answer(request: ReadRequest, level: ReadLevel, ageMs: Millis, result: AnyQueryResult): Micros;
   tooStale(request: ReadRequest, ageMs: Millis | null): void;
 }
 
 interface StateReadsParts {
   readonly machine: ReadMachine;
   readonly answers: ReadAnswers;
-  readonly memory: AnswerMemory;
-  readonly options: Pick<NodeLoopOptions, 'stepsPerTurn' | 'limits'>;
+  readonly ports: Pick<LoopPorts, 'answerMemory' | 'scheduler'>;
   readonly askAgain: (request: ReadRequest, now: Millis) => void;
 }
 
@@ -47,17 +47,13 @@ export class StateReads {
   /** Reads of a revision that is not applied yet. */
   readonly #behind = new WaitingList<ReadRequest>();
 
-  constructor({ machine, answers, memory, options: { stepsPerTurn, limits }, askAgain }: StateReadsParts) {
+  constructor({ machine, answers, ports: { answerMemory, scheduler }, askAgain }: StateReadsParts) {
     this.#machine = machine;
     this.#answers = answers;
-    this.room = new AnswerRoom(memory, limits.callerWeights);
-    this.#long = new LongReads(stepsPerTurn, limits.callerWeights);
+    const resubmit = (request: ReadRequest): void => askAgain(request, scheduler.now);
+    this.room = new AnswerRoom(scheduler.reads, answerMemory, resubmit);
+    this.#long = new LongReads(scheduler, resubmit);
     this.#askAgain = askAgain;
-  }
-
-  /** Whether a waiting read can make progress, so that the event loop should run again at once. */
-  get isWanted(): boolean {
-    return this.room.isWanted || this.#long.isWanted;
   }
 
   /** True while a long read is in progress. No entry may be applied then, so that the read sees a single state. */
@@ -70,28 +66,23 @@ export class StateReads {
     if (this.#machine.revision < request.minRevision) return this.#behind.push(request);
     if (this.#machine.isUnfinished || !this.#hasRoom(request)) return this.room.wait(request);
     const work = this.#answers.ask(request, level, ageMs);
-    const answer = (result: AnyQueryResult): number => this.#answers.answer(request, level, ageMs, result);
+    const answer = (result: AnyQueryResult): Micros => this.#answers.answer(request, level, ageMs, result);
     if ('next' in work) this.#long.take({ request, work, answer });
     else answer(work);
   }
 
   /**
-   * Whether the limits on bytes sent to clients allow answering the read now. A long read (one computed over several
-   * event-loop turns) that leaves its queue is exempt from the per-turn limit: it has a work budget instead.
+   * Whether the read may be answered now. A long read (one computed over several event-loop turns) that leaves its
+   * queue is exempt from the budget of the lane `reads`: it runs in the lane `longReads`.
    */
   #hasRoom(request: ReadRequest): boolean {
     return this.#long.isOpen ? !this.room.waitsFor(request) : this.room.has(request);
   }
 
-  turn(now: Millis): void {
-    if (this.#machine.isUnfinished) return;
-    this.room.turn((request) => this.#askAgain(request, now));
-  }
-
   /** Continues long reads. Called at the end of each event-loop turn, after all other work. */
   turnLong(now: Millis, entries: EntriesWaiting): void {
     if (this.#machine.isUnfinished) return;
-    this.#long.turn(now, entries, (request) => this.#askAgain(request, now));
+    this.#long.turn(now, entries);
   }
 
   /** Resubmits the reads whose `minRevision` has been reached. Called after entries were applied. */

@@ -4,7 +4,8 @@ import type { KeyRange } from '../../kv/contract/operation.ts';
 import type { WatchFilter } from '../../wire/messages/client-protocol.ts';
 import { byRevision } from './batches.ts';
 import type { Reading } from './batches.ts';
-import { COST_PER_CHANGE, FOLLOWERS_PER_PIECE, LOOKS_PER_PIECE } from './costs.ts';
+import type { Micros } from '../scheduling/lane.ts';
+import { CHANGE_US, FOLLOWERS_PER_PIECE, LOOK_US, LOOKS_PER_PIECE } from './costs.ts';
 import { RangeIndex } from './range-index.ts';
 import type { Topic, Watch } from './watch.ts';
 
@@ -146,8 +147,8 @@ interface Piece {
   readonly readings: Iterable<Reading>;
   readonly next: ChangePlace;
   readonly held: ChangePlace | null;
-  /** The work of reading this piece from history, in the units of `COST_PER_TURN` (about 0.05 µs). */
-  readonly cost: number;
+  /** The cost of reading this piece from history. */
+  readonly costUs: Micros;
 }
 
 export function readFrom(at: ChangePlace, held: ChangePlace | null, topic: Topic, changes: ChangeLog): Piece {
@@ -156,6 +157,6 @@ export function readFrom(at: ChangePlace, held: ChangePlace | null, topic: Topic
   const places = held === null ? found.places : [held, ...found.places];
   const told = changes.read(places, next).filter((change) => lets(topic, change));
   const last = isCut ? told.pop() : undefined;
-  const cost = next - at + COST_PER_CHANGE * places.length;
-  return { readings: byRevision(told, isCut), next, held: last?.place ?? null, cost };
+  const costUs = LOOK_US * (next - at) + CHANGE_US * places.length;
+  return { readings: byRevision(told, isCut), next, held: last?.place ?? null, costUs };
 }

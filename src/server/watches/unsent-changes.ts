@@ -9,15 +9,15 @@
  *   ──── sent ────│──── examined, not sent ────│──── rest of the same revision ────│ later revisions │ end
  */
 import type { ChangeLog, ChangePlace } from '../../kv/records/changes.ts';
+import type { Micros } from '../scheduling/lane.ts';
 import { byRevision, type Reading } from './batches.ts';
-import { COST_PER_CHANGE, COST_PER_TURN, FOLLOWED_MAX, LOOKS_PER_PIECE } from './costs.ts';
+import { CHANGE_US, FOLLOWED_MAX, LOOK_US, LOOKS_PER_PIECE } from './costs.ts';
 
 export class UnsentChanges {
   readonly #changes: ChangeLog;
   #begin: ChangePlace;
   #next: ChangePlace;
   #found: ChangePlace[] = [];
-  #isThere = false;
 
   constructor(changes: ChangeLog) {
     this.#changes = changes;
@@ -30,30 +30,28 @@ export class UnsentChanges {
     return this.#begin;
   }
 
-  /** True if the last event-loop turn did not finish sending the new changes to the up-to-date watches. */
+  /** True if there are changes that the up-to-date watches have not been sent. */
   get isThere(): boolean {
-    return this.#isThere;
+    return this.#begin < this.#changes.end;
   }
 
   /**
    * Yields the unsent changes to watched keys, grouped by revision. The changes count as sent (`begin` advances) only
-   * when the caller resumes the generator after them, which may be several event-loop turns later.
+   * when the caller resumes the generator after them, which may be several event-loop turns later. Within a large
+   * revision, also yields the cost of each examined piece, so that the caller can pause.
    */
-  *take(isFollowed: (text: string) => boolean): Generator<Reading> {
-    let cost = 0;
-    this.#isThere = this.#next < this.#changes.end;
-    while (this.#next < this.#changes.end && cost < COST_PER_TURN) {
+  *take(isFollowed: (text: string) => boolean): Generator<Reading | Micros> {
+    while (this.#next < this.#changes.end) {
       const { places, next, isCut } = this.#changes.find(this.#next, LOOKS_PER_PIECE, isFollowed);
       this.#next = next;
       this.#found.push(...places);
-      if (isCut) cost += LOOKS_PER_PIECE + COST_PER_CHANGE * places.length;
+      if (isCut) yield LOOK_US * LOOKS_PER_PIECE + CHANGE_US * places.length;
       if (isCut && this.#found.length < FOLLOWED_MAX) continue;
       const changes = this.#changes.read(this.#found, next);
       this.#found = [];
       yield* byRevision(changes, isCut);
       this.#begin = next;
     }
-    this.#isThere = this.#next < this.#changes.end;
   }
 
   /** Marks all changes as sent. Called when there are no watches. */
@@ -61,6 +59,5 @@ export class UnsentChanges {
     this.#begin = this.#changes.end;
     this.#next = this.#begin;
     this.#found = [];
-    this.#isThere = false;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Serves the watches of this node's clients from the node's own state machine, in commit order.
  *
- *   behind       reads a limited piece of history in each event-loop turn, round-robin with other watches;
+ *   behind       reads history in pieces, as a task in the scheduler's lane `reads`;
  *                becomes up to date when it reaches the end of history
  *   up to date   gets each change once it is applied; falls behind if flow control or a byte limit blocks it
  *
@@ -21,7 +21,8 @@ import type { ConnectionId, LoopPorts } from '../contract/loop-io.ts';
 import type { Sender } from '../contract/requests.ts';
 import type { NodeLimits } from '../config/settings.ts';
 import type { Refusal } from '../authorization/request-checks.ts';
-import { TurnBytes } from '../reads/turn-bytes.ts';
+import type { Micros, Task } from '../scheduling/lane.ts';
+import { RESPONSE_BYTES_PER_US } from '../scheduling/scheduler.ts';
 import { type BatchPart, type Reading, messageOf, SharedParts } from './batches.ts';
 import * as costs from './costs.ts';
 import { isOneKey } from './range-index.ts';
@@ -59,7 +60,7 @@ function isFor(
 interface WatchesParts {
   readonly view: LeaderView;
   readonly machine: StateMachine;
-  readonly ports: Pick<LoopPorts, 'toClient' | 'answerMemory'>;
+  readonly ports: Pick<LoopPorts, 'toClient' | 'answerMemory' | 'scheduler'>;
   readonly limits: NodeLimits;
   /** @default () => null */
   readonly denialOf?: DenialOf;
@@ -68,37 +69,38 @@ interface WatchesParts {
 export class Watches {
   readonly #view: LeaderView;
   readonly #machine: StateMachine;
-  readonly #ports: Pick<LoopPorts, 'toClient' | 'answerMemory'>;
+  readonly #ports: Pick<LoopPorts, 'toClient' | 'answerMemory' | 'scheduler'>;
   readonly #limits: NodeLimits;
   readonly #denialOf: DenialOf;
   readonly #topics = new Topics();
   readonly #table = new WatchTable();
   readonly #memory: WatchMemory;
-  /** The watches that are catching up from history and that flow control does not block, in serving order. */
-  readonly #behind = new Set<Watch>();
+  /** The tasks of the watches that are catching up from history and that flow control does not block. */
+  readonly #behind = new Map<Watch, Task>();
+  /** The events that this turn has encoded for watches that are catching up. */
+  #history: SharedParts | null = null;
   readonly #slow = new Set<ConnectionId>();
   /**
    * Closed connections whose watches are not all removed yet. They are also marked as having backpressure (`#slow`), so
    * that no events are sent to them.
    */
   readonly #closed = new Set<ConnectionId>();
-  #removedInTurn = 0;
   readonly #untold: UnsentChanges;
-  /** The paused job that sends new changes to up-to-date watches; null if there is none. `turn` resumes it. */
-  #telling: Generator<number, void> | null = null;
-  /** The time at which the current event-loop turn began. */
-  #now: Millis = 0;
+  /** The paused job that sends new changes to up-to-date watches; null if there is none. */
+  #telling: Generator<Micros, void> | null = null;
   readonly #silences = new ProgressTimers();
   /** Up-to-date watches whose clients have requested a progress message. */
   readonly #asked = new Set<Watch>();
-  readonly #turnBytes = new TurnBytes(costs.BYTES_PER_TURN);
+  /** The bytes that this turn has sent, in total and to each connection. See `BYTES_PER_TURN`. */
+  #sentBytes = 0;
+  #sentBytesTo = new Map<ConnectionId, number>();
   /** The watches whose access rights are still to be rechecked after a change of the rules; null if there are none. */
   #unchecked: Iterator<Watch> | null = null;
-  /**
-   * True if all watches that are catching up are blocked, because messages that clients have not read yet use too much
-   * memory. `lookAgain` resets it.
-   */
-  #isHeldBack = false;
+  readonly #notifier: Task = { principal: 'node', run: (sliceUs) => this.#tellFollowers(sliceUs) };
+  readonly #upkeep: Task = {
+    principal: 'node',
+    run: () => (this.#checkSome() && this.#removeClosed() ? 'done' : 'more'),
+  };
 
   constructor({ view, machine, ports, limits, denialOf = () => null }: WatchesParts) {
     this.#denialOf = denialOf;
@@ -125,9 +127,9 @@ export class Watches {
     return this.#untold.begin;
   }
 
+  /** When the next progress message is due. */
   get wakeAt(): Millis {
-    const hasWork = this.#unchecked !== null || this.#closed.size > 0 || this.#untold.isThere;
-    return hasWork || (this.#behind.size > 0 && !this.#isHeldBack) ? 0 : this.#silences.wakeAt;
+    return this.#silences.wakeAt;
   }
 
   /**
@@ -181,15 +183,11 @@ export class Watches {
       this.#topics.follow(watch);
       this.#silences.begin(watch);
       if (watch.isAsked && this.#mayHear(watch)) this.#asked.add(watch);
-    } else if (this.#mayHear(watch)) {
-      this.#behind.add(watch);
-      this.#isHeldBack = false;
+    } else if (this.#mayHear(watch) && !this.#behind.has(watch)) {
+      const task: Task = { principal: watch.caller, run: () => this.#catchUp(watch) };
+      this.#behind.set(watch, task);
+      this.#ports.scheduler.reads.add(task);
     }
-  }
-
-  /** Called when clients have read buffered messages, so that watches blocked by the memory limit are tried again. */
-  lookAgain(): void {
-    this.#isHeldBack = false;
   }
 
   #mayHear({ credit, connection }: Watch): boolean {
@@ -213,38 +211,46 @@ export class Watches {
   closeConnection(connection: ConnectionId): void {
     this.#slow.add(connection);
     this.#closed.add(connection);
-    this.#removeClosed();
+    if (!this.#removeClosed()) this.#ports.scheduler.background.add(this.#upkeep);
   }
 
-  /** Removes the watches of closed connections, at most `ENDS_PER_TURN` in one event-loop turn. */
-  #removeClosed(): void {
+  /** Charges the lane `background` for removing or checking one watch. Returns false if its budget is used up. */
+  #takeUpkeep(): boolean {
+    const { background } = this.#ports.scheduler;
+    if (background.leftUs('node') === 0) return false;
+    background.charge('node', costs.UPKEEP_US);
+    return true;
+  }
+
+  /** Removes watches of closed connections. Returns false if some remain for a later turn. */
+  #removeClosed(): boolean {
     for (const connection of this.#closed) {
       for (const watch of this.#table.of(connection)) {
-        if (this.#removedInTurn === costs.ENDS_PER_TURN) return;
+        if (!this.#takeUpkeep()) return false;
         this.#remove(watch);
-        this.#removedInTurn += 1;
       }
       this.#closed.delete(connection);
       this.#slow.delete(connection);
     }
+    return true;
   }
 
   #remove(watch: Watch): void {
     this.#table.remove(watch);
     this.#memory.remove(watch.connection, watch.rangeBytes);
     this.#topics.leave(watch);
+    const task = this.#behind.get(watch);
+    if (task !== undefined) this.#ports.scheduler.reads.delete(task);
     this.#behind.delete(watch);
     this.#silences.end(watch);
     this.#asked.delete(watch);
   }
 
-  /** Fails up to `ENDS_PER_TURN` watches, because the node cannot serve them. Returns false if watches remain. */
+  /** Fails watches, because the node cannot serve them. Returns false if some remain for a later turn. */
   failSome(code: ErrorCode, message: string): boolean {
-    let count = 0;
     for (const watch of this.#table.all()) {
-      if (count === costs.ENDS_PER_TURN) return false;
+      if (!this.#takeUpkeep()) return false;
       this.#end(watch, { code, message });
-      count += 1;
     }
     return true;
   }
@@ -252,18 +258,20 @@ export class Watches {
   /** Schedules a new check of every watch's access rights. Called when the access rules have changed. */
   recheck(): void {
     this.#unchecked = this.#table.all();
+    this.#ports.scheduler.background.add(this.#upkeep);
   }
 
-  #checkSome(): void {
-    for (let count = 0; this.#unchecked !== null && count < costs.CHECKS_PER_TURN; count += 1) {
+  /** Rechecks the access rights of watches. Returns false if some remain for a later turn. */
+  #checkSome(): boolean {
+    while (this.#unchecked !== null) {
+      if (!this.#takeUpkeep()) return false;
       const { done, value: watch } = this.#unchecked.next();
-      if (done === true) {
-        this.#unchecked = null;
-        return;
-      }
+      if (done === true) break;
       const denial = this.#denialOf(watch.connection, watch.topic.range);
       if (denial !== null) this.#end(watch, denial);
     }
+    this.#unchecked = null;
+    return true;
   }
 
   #end(watch: Watch, refusal: Refusal): void {
@@ -275,47 +283,51 @@ export class Watches {
     this.#ports.toClient(connection, clientFailure(this.#view, id, code, message, 'not-applied', details));
   }
 
-  /** Sends changes and progress messages to the watches. Called once per event-loop turn, after applying entries. */
-  turn(now: Millis): void {
-    this.#removedInTurn = 0;
-    this.#removeClosed();
-    this.#checkSome();
-    this.#turnBytes.begin();
-    this.#tellFollowers(now);
-    this.#serveBehind(now);
-    this.#tellProgress(now);
-  }
-
-  /**
-   * Sends new changes to up-to-date watches, within the budget `COST_PER_TURN`. Resumes where the last call stopped.
-   */
-  #tellFollowers(now: Millis): void {
-    this.#now = now;
+  /** Queues the sending of new changes. Called before `Scheduler.serveState`. */
+  beforeServing(): void {
     if (this.count === 0) {
       this.#telling = null;
-      return this.#untold.skip();
+      this.#untold.skip();
+    } else if (this.#untold.isThere) {
+      this.#ports.scheduler.notify.add(this.#notifier);
     }
+  }
+
+  /** Sends progress messages, and resets the limits on bytes. Called after `Scheduler.serveState`. */
+  afterServing(now: Millis): void {
+    this.#tellProgress(now);
+    this.#history = null;
+    if (this.#sentBytes === 0) return;
+    this.#sentBytes = 0;
+    this.#sentBytesTo = new Map();
+  }
+
+  /** Sends new changes to up-to-date watches for about `sliceUs`. Resumes where the last call stopped. */
+  #tellFollowers(sliceUs: Micros): 'done' | 'more' {
     this.#telling ??= this.#tellNew();
-    for (let cost = 0; cost < costs.COST_PER_TURN; ) {
+    let spentUs = 0;
+    while (this.#telling !== null && spentUs < sliceUs) {
       const { done, value } = this.#telling.next();
-      if (done === true) {
-        this.#telling = null;
-        return;
-      }
-      cost += value;
+      if (done === true) this.#telling = null;
+      else spentUs += value;
     }
+    this.#ports.scheduler.notify.charge('node', spentUs);
+    return this.#telling === null ? 'done' : 'more';
   }
 
   /**
-   * Sends new changes to up-to-date watches. Yields the work done after each group of watches, so that the caller can
+   * Sends new changes to up-to-date watches. Yields the cost after each group of watches, so that the caller can
    * pause. Watches may be added or removed during a pause.
    */
-  *#tellNew(): Generator<number, void> {
+  *#tellNew(): Generator<Micros, void> {
     const isFollowed = (text: string): boolean => this.#topics.isFollowed(text);
-    for (const reading of this.#untold.take(isFollowed)) yield* this.#tellRevision(reading);
+    for (const found of this.#untold.take(isFollowed)) {
+      if (typeof found === 'number') yield found;
+      else yield* this.#tellRevision(found);
+    }
   }
 
-  *#tellRevision({ changes, goesOn }: Reading): Generator<number, void> {
+  *#tellRevision({ changes, goesOn }: Reading): Generator<Micros, void> {
     const shared = new SharedParts();
     let audience: Audience | null = null;
     for (const [topic, told] of this.#topics.followed(changes)) {
@@ -334,24 +346,24 @@ export class Watches {
 
   /**
    * Sends the changes to a group of up-to-date watches; those that cannot receive them now catch up from history later.
-   * Returns the work done, in the units of `COST_PER_TURN`.
+   * Returns the cost.
    */
-  #tellAudience({ changes, previous, isWhole, watches }: Audience, shared: SharedParts): number {
+  #tellAudience({ changes, previous, isWhole, watches }: Audience, shared: SharedParts): Micros {
     const missed = this.#machine.revision - (changes[0]?.revision ?? 0);
     const isLate = !isWhole || missed > costs.REVISIONS_UNTOLD_MAX;
-    let cost = costs.COST_PER_FOLLOWER * (changes.length + watches.length);
+    let costUs = costs.FOLLOWER_US * (changes.length + watches.length);
     if (isLate) {
       const place = changes[0]?.place ?? 0;
       for (const watch of watches) {
         if (watch.at === null && watch.from <= (changes[0]?.revision ?? 0)) this.#leaveBehind(watch, place);
       }
-      return cost;
+      return costUs;
     }
     const groups = byConnection(watches);
     for (const part of shared.of({ changes, goesOn: !isWhole }, previous, this.#limits.pageBytesMax)) {
       let count = 0;
       for (const [connection, all] of groups) {
-        const isReached = this.#turnBytes.allows(connection);
+        const isReached = this.#sentBytes < costs.BYTES_PER_TURN.all && this.#takesBytes(connection);
         const told: Watch[] = [];
         for (const watch of all) {
           // Skip a watch that starts at a later revision, or that has fallen behind, perhaps earlier in this loop.
@@ -360,12 +372,16 @@ export class Watches {
           else this.#leaveBehind(watch, part.place);
         }
         count += told.length;
-        if (told.length === 0) continue;
-        cost += costs.COST_PER_MESSAGE + this.#send(connection, told, part, this.#now) / costs.BYTES_PER_LOOK;
+        if (told.length > 0)
+          costUs += costs.MESSAGE_US + this.#send(connection, told, part) / costs.BYTES_PER_US;
       }
       if (count === 0) break;
     }
-    return cost;
+    return costUs;
+  }
+
+  #takesBytes(connection: ConnectionId): boolean {
+    return (this.#sentBytesTo.get(connection) ?? 0) < costs.BYTES_PER_TURN.each;
   }
 
   #hasRoomFor({ caller }: Watch): boolean {
@@ -379,35 +395,29 @@ export class Watches {
   }
 
   /** Sends one message for several watches of a connection. Returns the size of its events in bytes. */
-  #send(connection: ConnectionId, watches: readonly Watch[], part: BatchPart, now: Millis): number {
+  #send(connection: ConnectionId, watches: readonly Watch[], part: BatchPart): number {
     const message = messageOf(part, watches);
     const bytes = message.type === 'events' ? message.events.length : message.bytes;
     for (const watch of watches) {
       watch.credit -= bytes;
-      watch.toldAt = now;
+      watch.toldAt = this.#ports.scheduler.now;
     }
     this.#ports.answerMemory.willSend(bytes);
-    this.#turnBytes.sent(connection, costs.BYTES_PER_MESSAGE + bytes);
+    const countedBytes = costs.BYTES_PER_MESSAGE + bytes;
+    this.#sentBytes += countedBytes;
+    this.#sentBytesTo.set(connection, (this.#sentBytesTo.get(connection) ?? 0) + countedBytes);
     this.#ports.toClient(connection, message);
     return bytes;
   }
 
-  #serveBehind(now: Millis): void {
-    if (this.#behind.size === 0 || this.#isHeldBack) return;
-    const shared = new SharedParts();
-    let cost = 0;
-    let isHeldBack = true;
-    // Round-robin: a served watch that is still behind is re-added at the end of the set, so the loop visits it again.
-    for (const watch of this.#behind) {
-      if (cost >= costs.COST_PER_TURN) return;
-      cost += 1;
-      if (!this.#hasRoomFor(watch)) continue;
-      isHeldBack = false;
-      if (!this.#turnBytes.allowsOf(watch.connection) || this.#waitsForOthers(watch)) continue;
-      this.#behind.delete(watch);
-      cost += costs.COST_PER_PIECE + this.#serve(watch, shared, now);
-    }
-    this.#isHeldBack = isHeldBack;
+  /** Runs the task of a watch that is behind. */
+  #catchUp(watch: Watch): 'done' | 'more' | 'nextTurn' {
+    if (!this.#takesBytes(watch.connection) || this.#waitsForOthers(watch)) return 'nextTurn';
+    this.#history ??= new SharedParts();
+    this.#ports.scheduler.reads.charge(watch.caller, costs.PIECE_US + this.#serve(watch, this.#history));
+    if (watch.at !== null && this.#mayHear(watch)) return 'more';
+    this.#behind.delete(watch);
+    return 'done';
   }
 
   /**
@@ -419,10 +429,8 @@ export class Watches {
     return this.#untold.isThere && held === null && at === this.#machine.changes.end;
   }
 
-  /**
-   * Sends the next piece of history to a watch that is behind. Returns the work done, in the units of `COST_PER_TURN`.
-   */
-  #serve(watch: Watch, shared: SharedParts, now: Millis): number {
+  /** Sends the next piece of history to a watch that is behind. Returns the cost. */
+  #serve(watch: Watch, shared: SharedParts): Micros {
     const { changes } = this.#machine;
     const { topic, at, held } = watch;
     if (at === null) return 0;
@@ -431,12 +439,12 @@ export class Watches {
       return 0;
     }
     const read = readFrom(at, held, topic, changes);
-    const { bytes, next } = this.#sendPiece(watch, read.readings, shared, now);
+    const { bytes, next } = this.#sendPiece(watch, read.readings, shared);
     watch.at = next ?? read.next;
     watch.held = next === null ? read.held : null;
     if (watch.at === changes.end && !this.#untold.isThere) watch.at = null;
     this.#place(watch);
-    return read.cost + bytes / costs.BYTES_PER_LOOK;
+    return read.costUs + bytes / RESPONSE_BYTES_PER_US;
   }
 
   /**
@@ -447,14 +455,13 @@ export class Watches {
     watch: Watch,
     readings: Iterable<Reading>,
     shared: SharedParts,
-    now: Millis,
   ): { readonly bytes: number; readonly next: number | null } {
-    const mayHear = (): boolean => this.#mayHear(watch) && this.#turnBytes.allowsOf(watch.connection);
+    const mayHear = (): boolean => this.#mayHear(watch) && this.#takesBytes(watch.connection);
     let bytes = 0;
     for (const reading of readings) {
       for (const part of shared.of(reading, watch.topic.previous, this.#limits.pageBytesMax)) {
         if (!mayHear() || bytes >= costs.BYTES_PER_PIECE) return { bytes, next: part.place };
-        bytes += this.#send(watch.connection, [watch], part, now);
+        bytes += this.#send(watch.connection, [watch], part);
       }
     }
     return { bytes, next: null };

@@ -7,16 +7,13 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeEnvelope } from '../../wire/log/envelope.ts';
 import type { LoopTap } from '../contract/host.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
+import type { Micros } from '../scheduling/lane.ts';
+import { STEP_US } from '../scheduling/scheduler.ts';
 import type { PlacedWrites } from './placed-writes.ts';
 
 export interface ApplierOptions {
   /** The last entry that the snapshot contains; {0, 0} without a snapshot. */
   readonly restored: Position;
-  /**
-   * The work budget for applying entries in one event-loop turn, in steps of about 2 µs. It includes the work of
-   * continuing a write that spans several turns, such as a range deletion (`StateMachine.advance`).
-   */
-  readonly stepsPerTurn: number;
   readonly tap?: LoopTap;
 }
 
@@ -26,13 +23,11 @@ export interface ApplierOptions {
  */
 const REPLAY_MS_PER_ENTRY = 0.025;
 const REPLAY_MS_PER_WRITE = 0.007;
+/** The cost of a put, and of each operation of a transaction. */
+const WRITE_US: Micros = 4;
 /**
- * The cost of one write, in steps of about 2 µs. A put takes about 4 µs, and so does each operation of a transaction.
- */
-const STEPS_PER_WRITE = 2;
-/**
- * This many bytes of a written key cost one step of work (about 2 µs). Each key is copied, compared and hashed several
- * times, so a put with a key of 4 KB takes over 100 µs.
+ * Each this many bytes of a written key cost `STEP_US`. A key is copied, compared and hashed several times, so a put
+ * with a key of 4 KB takes over 100 µs.
  */
 const KEY_BYTES_PER_STEP = 64;
 /**
@@ -59,7 +54,7 @@ interface Begun {
 interface ApplierParts {
   readonly machine: StateMachine;
   readonly writes: PlacedWrites;
-  readonly ports: Pick<LoopPorts, 'applied' | 'digested'>;
+  readonly ports: Pick<LoopPorts, 'applied' | 'digested' | 'scheduler'>;
   readonly options: ApplierOptions;
 }
 
@@ -71,7 +66,7 @@ interface ApplierParts {
 export class Applier {
   readonly #machine: StateMachine;
   readonly #writes: PlacedWrites;
-  readonly #ports: Pick<LoopPorts, 'applied' | 'digested'>;
+  readonly #ports: Pick<LoopPorts, 'applied' | 'digested' | 'scheduler'>;
   readonly #options: ApplierOptions;
   #waiting: readonly Entry[] = [];
   #applied: Position;
@@ -128,34 +123,37 @@ export class Applier {
   }
 
   /**
-   * Applies committed entries within the work budget, beginning with those left over from earlier calls. Calls
-   * `resumed` when it has completed an entry that an earlier call began, before it begins the next one.
+   * Applies committed entries within the budget of the lane `apply`, beginning with those left over from earlier calls.
+   * Calls `resumed` when it has completed an entry that an earlier call began, before it begins the next one.
    */
   apply(entries: readonly Entry[], resumed?: () => void): void {
     // Not `machine.isUnfinished`: a snapshot in progress may have done the rest of the entry between two turns.
     const isResuming = this.#isFresh;
     const waiting = this.#waiting.length === 0 ? entries : [...this.#waiting, ...entries];
     let digest: { readonly at: Position; readonly digest: string } | null = null;
-    let stepsLeft = this.#options.stepsPerTurn;
+    const lane = this.#ports.scheduler.apply;
+    const maxUs = lane.leftUs('node');
+    let spentUs = 0;
     let taken = 0;
     for (; ; taken += 1) {
-      stepsLeft -= this.#machine.advance(Math.max(0, stepsLeft));
+      spentUs += STEP_US * this.#machine.advance(Math.max(0, maxUs - spentUs) / STEP_US);
       this.#answer();
       if (this.#machine.isUnfinished) break;
       if (this.#isFresh && this.#isWhole()) digest = { at: this.#applied, digest: this.#machine.digest() };
       if (taken === 0 && isResuming) resumed?.();
       const entry = waiting[taken];
-      if (entry === undefined || (stepsLeft <= 0 && taken >= waiting.length * SHARE_MIN)) break;
-      stepsLeft -= this.#take(entry);
+      if (entry === undefined || (spentUs >= maxUs && taken >= waiting.length * SHARE_MIN)) break;
+      spentUs += this.#take(entry);
     }
+    lane.charge('node', spentUs);
     this.#waiting = waiting.slice(taken);
     // Report only the newest state hash for comparison with other nodes. One hash is taken per second of log
     // timestamps, so a node that is catching up may take many in one call.
     if (digest !== null) this.#ports.digested(digest.at, digest.digest);
   }
 
-  /** Begins to apply the entry. Returns the estimated cost of its writes, in steps. */
-  #take(entry: Entry): number {
+  /** Begins to apply the entry. Returns the estimated cost of its writes. */
+  #take(entry: Entry): Micros {
     const { clusterTimeMs, requests } = entry.kind === 'command' ? decodeEnvelope(entry.data) : NOTHING;
     this.#writes.begin(entry);
     const replies = this.#machine.begin(entry.index, clusterTimeMs, requests, entry.term, (ordinal) =>
@@ -175,7 +173,7 @@ export class Applier {
       keySteps += keyStepsOf(operation);
     }
     this.#replayMs += REPLAY_MS_PER_ENTRY + REPLAY_MS_PER_WRITE * writes;
-    return STEPS_PER_WRITE * writes + keySteps;
+    return WRITE_US * writes + STEP_US * keySteps;
   }
 
   /** Delivers each reply as soon as it is known, even if the entry still has work left. */

@@ -6,7 +6,7 @@ import { weightOf } from '../../kv/contract/caller.ts';
 import { SequenceMap } from '../../kv/tables/sequence-map.ts';
 import type { MemberId } from '../../raft/contract/types.ts';
 import { isDeferrable } from '../../wire/operations/write-priority.ts';
-import { FairQueue } from './fair-queue.ts';
+import { FairQueue } from '../scheduling/fair-queue.ts';
 import type { LoopPorts } from '../contract/loop-io.ts';
 import type { WriteRequest } from '../contract/requests.ts';
 import { asForwardBatches, callerOf, forwardedBytes, type WritePathOptions } from './write-batches.ts';

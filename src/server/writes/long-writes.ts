@@ -2,7 +2,7 @@
  * Tracks long writes, which affect many keys: deletions of ranges or of a lease's keys, and transactions that compare
  * or read ranges. A long write is a few bytes in the log, but may take seconds to apply, and all later entries wait for
  * it. So until it is applied, the leader appends no puts, increments, transactions or other long writes. They wait in a
- * queue that serves clients round-robin (fair-queue.ts), so one client's long writes cannot starve the other clients.
+ * queue that serves clients round-robin (`FairQueue`), so one client's long writes cannot starve the other clients.
  */
 import type { Bytes, Operation, TxnStep } from '../../kv/contract/operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -16,12 +16,12 @@ import type { LeaderView } from '../contract/leader-view.ts';
 import type { Proposal } from './proposal.ts';
 
 /**
- * The leader's queue of writes shares capacity between clients by bytes (fair-queue.ts). Each key that a write affects
+ * The leader's queue of writes shares capacity between clients by bytes (`FairQueue`). Each key that a write affects
  * adds this many bytes to the write's cost there.
  */
 const BYTES_PER_KEY = 1_024;
 /**
- * The most affected keys that count towards a write's cost in the leader's queue (fair-queue.ts). A higher limit is
+ * The most affected keys that count towards a write's cost in the leader's queue (`FairQueue`). A higher limit is
  * unnecessary: at this cost, other clients are already served many times before the write.
  */
 const COUNTED_KEYS_MAX = 4_096;

@@ -21,7 +21,7 @@ import { nameOf } from '../../wire/names/member-id.ts';
 import type { ForwardResult } from '../../wire/messages/peer-protocol.ts';
 import { isExpiry } from '../../wire/operations/write-priority.ts';
 import type { ClusterClock } from '../leader/cluster-clock.ts';
-import { FairQueue } from './fair-queue.ts';
+import { FairQueue } from '../scheduling/fair-queue.ts';
 import { Forwarding } from './forwarding.ts';
 import type { LeaderView } from '../contract/leader-view.ts';
 import { costBytes, LongWrites, mayTakeLong } from './long-writes.ts';

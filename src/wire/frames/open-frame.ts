@@ -18,6 +18,8 @@ const SHARED_BYTES = 64 * 1024;
  */
 const SHARE_KEPT = 4;
 
+/** One element of a MessagePack list takes about 0.2 µs to decode, and as long again to handle. */
+const ELEMENT_US = 0.4;
 /** The fixed cost of decoding a message, in units of the time to decode one list element. */
 const MESSAGE_COST = 16;
 /** Receiving and copying this many bytes takes as long as decoding one element of a MessagePack list. */
@@ -25,13 +27,13 @@ const BYTES_PER_ELEMENT = 64;
 
 export interface FramePart<T> {
   readonly messages: readonly T[];
-  /** The cost of decoding these messages. One unit is the time to decode one list element, about 0.2 µs. */
-  readonly cost: number;
+  /** The estimated time to decode and handle these messages, in microseconds. */
+  readonly costUs: number;
 }
 
 /**
- * Estimates the extra decoding cost of a message that contains nested encoded data, such as a transaction. `bytes` is
- * the size of the message.
+ * Estimates the extra decoding cost of a message that contains nested encoded data, such as a transaction, as a number
+ * of list elements. `bytes` is the size of the message.
  */
 export type CostOf<T> = (message: T, bytes: number) => number;
 
@@ -82,12 +84,12 @@ export class OpenFrame<T> {
     return this.#left === 0;
   }
 
-  /** Decodes the next messages until their total decoding cost reaches `costMax`. */
-  take(costMax: number): Result<FramePart<T>> {
+  /** Decodes the next messages until their total decoding cost reaches `maxUs` microseconds. */
+  take(maxUs: number): Result<FramePart<T>> {
     return resultOf(() => {
       const messages: T[] = [];
       let cost = 0;
-      while (this.#left > 0 && cost < costMax) {
+      while (this.#left > 0 && cost * ELEMENT_US < maxUs) {
         const { at, elements } = this.#reader;
         const message = this.#next();
         messages.push(message);
@@ -97,7 +99,7 @@ export class OpenFrame<T> {
         cost += this.#costOf(message, bytes);
       }
       if (this.#left === 0) this.#reader.end();
-      return { messages, cost };
+      return { messages, costUs: cost * ELEMENT_US };
     });
   }
 

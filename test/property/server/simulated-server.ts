@@ -17,6 +17,7 @@ import type { EventQueue } from '../raft/event-queue.ts';
 import type { Random } from '../raft/random.ts';
 import { check } from './ledger.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
+import { newScheduler, stepBudgets } from '../../support/scheduler.ts';
 
 /** The environment of a process. */
 export interface World {
@@ -207,6 +208,7 @@ export class SimulatedServer {
       },
       toPeer: (peer, message) => queue(this.#toPeers, peer, message),
       answerMemory: NEVER_FULL,
+      scheduler: newScheduler({ budgets: stepBudgets(2) }),
       toClient: (connection, message) => queue(this.#toClients, connection, message),
       closeClient: () => {
         throw new Error('no client misbehaves');
@@ -247,7 +249,6 @@ export class SimulatedServer {
       meters: new Meters(),
       limits: LIMITS,
       ...CORE_LIMITS,
-      stepsPerTurn: 2,
       history: { keptMs: 60_000, keptRevisions: 20, keptBytes: Infinity },
       clusterTimeMs,
       restored: { index: 0, term: 0 },

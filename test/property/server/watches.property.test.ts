@@ -12,6 +12,7 @@ import { anyKey, anyOperation, anyRange } from '../kv/arbitraries.ts';
 import { textBytes } from '../../../src/sim/model/state.ts';
 import type { Change } from '../../../src/sim/model/state.ts';
 import { Reference } from '../kv/reference.ts';
+import type { SchedulerOptions } from '../../../src/server/scheduling/scheduler.ts';
 import { runs } from '../../support/runs.ts';
 
 /**
@@ -19,9 +20,12 @@ import { runs } from '../../support/runs.ts';
  * that a node uses.
  */
 const paces = [
-  { LOOKS_PER_PIECE: 1, COST_PER_TURN: 1, FOLLOWED_MAX: 1 },
-  { LOOKS_PER_PIECE: 2, COST_PER_TURN: 100, FOLLOWED_MAX: 3 },
-  {},
+  {
+    pieces: { LOOKS_PER_PIECE: 1, FOLLOWED_MAX: 1 },
+    budgets: { notify: { maxUs: 0.05 }, reads: { maxUs: 0.05 } },
+  },
+  { pieces: { LOOKS_PER_PIECE: 2, FOLLOWED_MAX: 3 }, budgets: { notify: { maxUs: 5 }, reads: { maxUs: 5 } } },
+  { pieces: {}, budgets: {} },
 ];
 const costs = vi.hoisted(() => ({ pace: {} }));
 vi.mock(import('../../../src/server/watches/costs.ts'), async (importOriginal) => {
@@ -171,9 +175,9 @@ class Watcher {
   }
 }
 
-function play(steps: readonly Step[]): void {
+function play(steps: readonly Step[], budgets: SchedulerOptions['budgets']): void {
   // Small messages, so that revisions with more than one event need several.
-  const bench = new WatchBench({ pageBytesMax: 100 });
+  const bench = new WatchBench({ pageBytesMax: 100 }, budgets);
   const model = new Reference();
   const watchers: Watcher[] = [];
   const hear = (): void => {
@@ -206,8 +210,8 @@ function play(steps: readonly Step[]): void {
 test('each watch receives every change in its range once and in order, and progress never runs ahead of the changes', () => {
   const steps = fc.array(anyStep, { minLength: 5, maxLength: 60, size: 'max' });
   const property = fc.property(steps, fc.constantFrom(...paces), (each, pace) => {
-    costs.pace = pace;
-    play(each);
+    costs.pace = pace.pieces;
+    play(each, pace.budgets);
   });
   fc.assert(property, { numRuns: runs(150) });
 });

@@ -13,6 +13,8 @@ import { levelOf } from '../../../src/wire/messages/read-level.ts';
 import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
 import { failed, ScriptedNode, type WatchMessage } from './scripted-node.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
+import { newScheduler } from '../../support/scheduler.ts';
+import { serveWatches } from '../server/watches/watcher.ts';
 
 /**
  * One node with the real state machine and real watches, but without a cluster. Pages are small, and its time does not
@@ -21,11 +23,13 @@ import { NEVER_FULL } from '../../support/client-memory.ts';
 export class StoreNode implements AsyncDisposable {
   readonly node: ScriptedNode;
   readonly #machine = createStateMachine();
+  readonly #scheduler = newScheduler();
   readonly #watches = new Watches({
     view: new LeaderView(asMemberId('n1'), 0),
     machine: this.#machine,
     ports: {
       answerMemory: NEVER_FULL,
+      scheduler: this.#scheduler,
       toClient: (connection, message) => {
         if (message.type !== 'changes') this.node.conversations[connection]?.say(message);
       },
@@ -95,8 +99,8 @@ export class StoreNode implements AsyncDisposable {
   /** Runs until all watches have received all events. */
   #turn(): void {
     if (!this.tellsWatches) return;
-    do this.#watches.turn(0);
-    while (this.#watches.wakeAt === 0);
+    do serveWatches(this.#scheduler, this.#watches, 0);
+    while (this.#scheduler.hasWork);
   }
 
   #applied(request: EncodedRequest, id: number): ServerMessage {

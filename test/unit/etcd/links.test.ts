@@ -3,17 +3,13 @@ import { expect, test } from 'vitest';
 
 import { Links } from '../../../src/etcd/link/links.ts';
 import type { NodeLink } from '../../../src/etcd/link/node-link.ts';
-import { Turns } from '../../../src/etcd/link/turns.ts';
 import type { Caller } from '../../../src/kv/contract/caller.ts';
-import { BulkPauses } from '../../../src/server/clients/bulk-pauses.ts';
-import { stoppedClock } from '../../support/stopped-clock.ts';
+import { newScheduler } from '../../support/scheduler.ts';
 import { clientPort } from '../../support/client-port.ts';
 
 test('when a proxy sends calls of many callers, only the links of the 256 most recent callers stay open', () => {
-  const clock = stoppedClock();
-  const links = new Links(
-    new Turns({ ...clock, isShared: () => false, pauses: new BulkPauses(clock, undefined) }),
-  );
+  const { io } = newScheduler();
+  const links = new Links(async (principal) => await io.wait(principal));
   const proxy = new Socket();
   const port = clientPort();
   const linkOf = (caller: Caller): NodeLink =>

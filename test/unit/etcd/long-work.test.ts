@@ -5,11 +5,10 @@ import { expect, test } from 'vitest';
 import { sortedInSteps } from '../../../src/etcd/calls/kv/long-lists.ts';
 import { jsonMessagesIn } from '../../../src/etcd/gateway/json-messages.ts';
 import { NodeLink } from '../../../src/etcd/link/node-link.ts';
-import { Turns } from '../../../src/etcd/link/turns.ts';
 import { encodeInSteps, isLong, stringifyInSteps } from '../../../src/etcd/protobuf/long-message.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
-import { BulkPauses } from '../../../src/server/clients/bulk-pauses.ts';
+import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 import { clientPort } from '../../support/client-port.ts';
@@ -98,19 +97,20 @@ test('JSON with long integers but no commas is refused before it is complete', a
 
 test('when the time budget of an event loop turn is used up, waiting callers are served in rotation', async () => {
   let [now, turn] = [0, 0];
-  const turns = new Turns({
-    now: () => now,
-    isShared: () => false,
-    pauses: new BulkPauses(stoppedClock(), undefined),
-    endOfTurn: (task) =>
-      setImmediate(() => {
-        turn += 1;
-        task();
-      }),
+  const endOfTurn = (task: () => void): (() => void) => {
+    const immediate = setImmediate(() => {
+      turn += 1;
+      task();
+    });
+    return () => clearImmediate(immediate);
+  };
+  const { io } = newScheduler({
+    clock: { ...stoppedClock(), now: () => now, endOfTurn },
+    budgets: { io: { maxUs: 8_000 } },
   });
   const done: string[] = [];
   const work = async (caller: string): Promise<void> => {
-    await turns.take(`token:${caller}`);
+    await io.wait(`token:${caller}`);
     now += 4;
     done.push(`${caller} in turn ${turn}`);
   };
@@ -129,20 +129,29 @@ test('when the time budget of an event loop turn is used up, waiting callers are
 
 test('a caller with a lasting backlog is paused while another caller is served, and resumes after the pause', async () => {
   const clock = new ManualClock();
-  const pauses = new BulkPauses(clock, undefined);
-  const turns = new Turns({ now: () => clock.now(), isShared: () => true, endOfTurn: setImmediate, pauses });
+  const { io } = newScheduler({
+    clock: {
+      ...hostClock,
+      now: () => clock.now(),
+      schedule: (delayMs, task) => clock.schedule(delayMs, task),
+    },
+  });
+  const { pauses } = io;
+  io.arrived('token:bulk');
+  io.arrived('token:other');
+  io.flushed();
   let done = 0;
   const work = async (): Promise<void> => {
-    await turns.take('token:bulk');
+    await io.wait('token:bulk');
     clock.advance(2);
     done += 1;
-    pauses.noteFrame('token:other');
+    io.arrived('token:other');
   };
   await work();
   const bulk = Promise.all(Array.from({ length: 39 }, work));
   await expect.poll(() => pauses.isPaused('token:bulk'), { timeout: 20_000 }).toBe(true);
   const before = done;
-  for (let piece = 0; piece < 10; piece += 1) await turns.take('token:other');
+  for (let piece = 0; piece < 10; piece += 1) await io.wait('token:other');
   // Let the scheduled turn pass, so that only the end of the pause can resume the work.
   await new Promise(setImmediate);
   expect(done).toBe(before);

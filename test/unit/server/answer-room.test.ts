@@ -2,14 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { AnswerRoom } from '../../../src/server/reads/answer-room.ts';
 import { readRequest, type ReadRequest } from '../../../src/server/contract/requests.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
+import { newScheduler } from '../../support/scheduler.ts';
 import { from } from './sender.ts';
 
 const MIB = 1024 * 1024;
 const QUERY = { type: 'get', keys: [] } as const;
 
-/** Every answer has the size of one MiB. */
+/** Every answer has the size of one MiB. A turn has room for eight of them, and for one of each caller. */
 class RoomBench {
-  readonly room = new AnswerRoom(NEVER_FULL);
+  readonly scheduler = newScheduler({ budgets: { reads: { maxUs: 8 * 4_096, maxPrincipalUs: 4_096 } } });
+  readonly room = new AnswerRoom(this.scheduler.reads, NEVER_FULL, (request) => this.#answer(request));
   readonly answered: string[] = [];
   readonly requests = new Map<string, ReadRequest>();
 
@@ -28,15 +30,16 @@ class RoomBench {
     else this.room.wait(request);
   }
 
-  #answer({ connection, id }: ReadRequest): void {
+  #answer({ connection, caller, id }: ReadRequest): void {
     this.answered.push(`${connection}/${id}`);
-    this.room.sent(connection, MIB);
+    this.room.sent(caller, MIB, 1);
   }
 
   /** Returns the clients that are answered in the next turn. */
   turn(): string[] {
     this.answered.length = 0;
-    this.room.turn((request) => this.#answer(request));
+    this.scheduler.beginTurn(0);
+    this.scheduler.serveState();
     return [...this.answered];
   }
 }
@@ -46,10 +49,10 @@ describe('a caller with many requests', () => {
     const bench = new RoomBench();
     for (let id = 1; id <= 3; id += 1) bench.ask(1, id);
     expect(bench.answered).toEqual(['1/1']);
-    expect([bench.turn(), bench.turn(), bench.room.isWanted]).toEqual([['1/2'], ['1/3'], false]);
+    expect([bench.turn(), bench.turn(), bench.scheduler.hasWork]).toEqual([['1/2'], ['1/3'], false]);
   });
 
-  it('shares each turn with other clients, and new clients alternate with waiting ones', () => {
+  it('shares each turn with other clients, and clients that have got less go first', () => {
     const bench = new RoomBench();
     for (let connection = 1; connection <= 10; connection += 1) {
       for (let id = 1; id <= 3; id += 1) bench.ask(connection, id);
@@ -57,7 +60,7 @@ describe('a caller with many requests', () => {
     const second = [1, 2, 3, 4, 5, 6, 7, 8].map((connection) => `${connection}/2`);
     expect(bench.turn()).toEqual(second);
     bench.ask(11, 1);
-    expect(bench.turn()).toEqual(['9/1', '1/3', '10/1', '2/3', '11/1', '3/3', '4/3', '5/3']);
+    expect(bench.turn()).toEqual(['9/1', '10/1', '11/1', '1/3', '2/3', '3/3', '4/3', '5/3']);
   });
 
   it('gets all answers soon, even if new clients arrive in every turn', () => {
@@ -79,7 +82,7 @@ describe('a caller with many requests', () => {
       }
     }
     for (let id = 1; id <= 5; id += 1) bench.ask(1, id);
-    const had = [1, 2, 3, 4, 5].map(() => bench.turn());
+    const had = [[...bench.answered], ...[1, 2, 3, 4].map(() => bench.turn())];
     expect(had.flat().filter((answer) => answer.startsWith('1/'))).toHaveLength(5);
   });
 
@@ -87,10 +90,10 @@ describe('a caller with many requests', () => {
     const bench = new RoomBench();
     for (let id = 1; id <= 4; id += 1) bench.ask(1, id);
     bench.room.isSlow(from(1), true);
-    expect([bench.room.isWanted, bench.turn()]).toEqual([false, []]);
+    expect([bench.scheduler.hasWork, bench.turn()]).toEqual([false, []]);
     const givenUp = bench.requests.get('1/2');
     if (givenUp !== undefined) givenUp.settled = true;
     bench.room.isSlow(from(1), false);
-    expect([bench.room.isWanted, bench.turn(), bench.turn()]).toEqual([true, ['1/3'], ['1/4']]);
+    expect([bench.scheduler.hasWork, bench.turn(), bench.turn()]).toEqual([true, ['1/3'], ['1/4']]);
   });
 });

@@ -11,6 +11,7 @@ import { decodeServerFrame, encodeClientMessages } from '../../../src/wire/messa
 import type { ClientMessage, ReceivedMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { clientMemory } from '../../support/client-memory.ts';
+import { newScheduler } from '../../support/scheduler.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 
 const MIB = 1024 * 1024;
@@ -21,7 +22,7 @@ class WebSocketPort extends ClientPort {
 
   constructor(parts: ConstructorParameters<typeof ClientPort>[0]) {
     super(parts);
-    this.#intake = new FrameIntake({ frameBytesMax: 2 * MIB }, parts.clock);
+    this.#intake = new FrameIntake({ frameBytesMax: 2 * MIB }, newScheduler({ clock: parts.clock }).io);
   }
 
   accept(socket: FrameSocket, caller: Caller): void {
@@ -222,7 +223,7 @@ test('the port tells the loop when a client stops reading, and when it has caugh
 
 test('clients that connect before the node is ready get staggered retry-after times', () => {
   const delays = new ReconnectDelays();
-  const intake = new FrameIntake({ frameBytesMax: MIB }, stoppedClock());
+  const intake = new FrameIntake({ frameBytesMax: MIB }, newScheduler({ clock: stoppedClock() }).io);
   const toldMs = (now: number): unknown => {
     const socket = new FullSocket();
     const connect = (): never => {

@@ -2,9 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Operation } from '../../../src/kv/contract/operation.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
 import { decodeEnvelope } from '../../../src/wire/log/envelope.ts';
-import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
 import { LOOK_EVERY_MS } from '../../../src/server/leader/deadline-keeper.ts';
-import { Bench, increment, N2, STEPS_PER_TURN } from './loop-bench.ts';
+import { Bench, DEFAULT_STEPS_PER_TURN, increment, N2, STEPS_PER_TURN } from './loop-bench.ts';
 
 const FIRST_LEASE = 1n;
 
@@ -207,7 +206,7 @@ describe('twenty thousand leases with one key each that end at the same moment',
 
   /** Returns a node shortly before the leases end. */
   function crowded(): Node {
-    const node = new Node(CORE_LIMITS.stepsPerTurn);
+    const node = new Node(DEFAULT_STEPS_PER_TURN);
     const outside = { timeoutMs: 5_000, session: 0n, sequence: 0 } as const;
     const ask = (operations: readonly Operation[]): void => {
       const messages = operations.map((operation, place) => {
@@ -240,7 +239,7 @@ describe('twenty thousand leases with one key each that end at the same moment',
       const answered = toClient.length;
       const wakeAt = loop.turn(node.now);
       const applied = before - machine.keyCount - machine.leaseCount;
-      expect(applied).toBeLessThanOrEqual(CORE_LIMITS.stepsPerTurn);
+      expect(applied).toBeLessThanOrEqual(DEFAULT_STEPS_PER_TURN);
       node.now += TURN_MS + applied * STEP_MS;
       if (toClient.length > answered) {
         waitedMs = Math.max(waitedMs, node.now - askedAt);

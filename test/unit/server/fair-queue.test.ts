@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FairQueue } from '../../../src/server/writes/fair-queue.ts';
+import { FairQueue } from '../../../src/server/scheduling/fair-queue.ts';
 
 interface Item {
   /** `a`, or `a:1` for one of several connections of a caller. */

@@ -9,6 +9,8 @@ import {
   clientFrameBytesMax,
 } from '../../../src/wire/defaults.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import type { IoLane } from '../../../src/server/scheduling/io-lane.ts';
+import { newScheduler } from '../../support/scheduler.ts';
 import { put } from '../kv/store.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
 
@@ -23,11 +25,12 @@ class Intake {
   readonly #turns = new Set<() => void>();
   readonly clock = new ManualClock();
   readonly frames: FrameIntake;
+  readonly lane: IoLane;
 
   constructor(weights?: CallerWeights) {
-    this.frames = new FrameIntake(
-      { frameBytesMax: clientFrameBytesMax(DEFAULT_LIMITS.requestBytesMax) },
-      {
+    this.lane = newScheduler({
+      weights,
+      clock: {
         now: () => this.clock.now(),
         schedule: (delayMs, task) => this.clock.schedule(delayMs, task),
         endOfTurn: (task) => {
@@ -35,7 +38,10 @@ class Intake {
           return () => this.#turns.delete(task);
         },
       },
-      weights,
+    }).io;
+    this.frames = new FrameIntake(
+      { frameBytesMax: clientFrameBytesMax(DEFAULT_LIMITS.requestBytesMax) },
+      this.lane,
     );
   }
 
@@ -197,7 +203,7 @@ function servedMsBeside(everyMs: number, weights?: CallerWeights): number {
       pings += 1;
     }
     intake.clock.advance(1);
-    if (!intake.turn()) intake.frames.turned();
+    if (!intake.turn()) intake.lane.flushed();
     if (bulk.heard.length > 0) servedMs += 1;
     expect(pings - other.heard.length).toBeLessThanOrEqual(1);
   }
@@ -232,12 +238,12 @@ test('a connection is told how many of its bytes wait to be decoded, until none 
 });
 
 test('closing the frame intake ends the pause of a caller and runs the callbacks that waited for it', () => {
-  const { frames, clock } = new Intake();
-  frames.pauses.noteBacklog('token:bulk', 50);
+  const { frames, lane, clock } = new Intake();
+  lane.pauses.noteBacklog('token:bulk', 50);
   clock.advance(50);
-  frames.pauses.noteFrame('token:other');
-  const seen = [frames.pauses.isPaused('token:bulk')];
-  frames.pauses.afterPause(() => seen.push(frames.pauses.isPaused('token:bulk')));
+  lane.pauses.noteFrame('token:other');
+  const seen = [lane.pauses.isPaused('token:bulk')];
+  lane.pauses.afterPause(() => seen.push(lane.pauses.isPaused('token:bulk')));
   frames.close();
   expect([seen, clock.pending]).toEqual([[true, false], 0]);
 });
@@ -250,8 +256,8 @@ test('a short burst does not pause its caller', () => {
     intake.frames.receive(other, cheap);
     if (ms % 50 === 10) intake.frames.receive(burst, frame);
     intake.clock.advance(1);
-    if (!intake.turn()) intake.frames.turned();
-    expect(intake.frames.pauses.isPaused(burst.caller)).toBe(false);
+    if (!intake.turn()) intake.lane.flushed();
+    expect(intake.lane.pauses.isPaused(burst.caller)).toBe(false);
   }
   expect(burst.heard).toHaveLength(20 * 8);
 });

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
-import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
-import { Bench } from './loop-bench.ts';
+import { Bench, DEFAULT_STEPS_PER_TURN } from './loop-bench.ts';
 
 const TRANSACTIONS = 4;
 const KEYS_EACH = 100;
@@ -9,7 +8,7 @@ const NOW = 1_000;
 
 /** Commits four transactions at once, and returns the most keys that one event-loop turn has applied. */
 function mostKeysPerTurn(keyBytes: number): number {
-  const bench = new Bench(['n1'], { stepsPerTurn: CORE_LIMITS.stepsPerTurn });
+  const bench = new Bench(['n1'], { stepsPerTurn: DEFAULT_STEPS_PER_TURN });
   let most = 0;
   const settle = (): void => {
     for (let isBusy = true; isBusy; ) {

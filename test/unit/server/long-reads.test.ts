@@ -4,6 +4,7 @@ import { LongReads } from '../../../src/server/reads/long-reads.ts';
 import { readRequest, type ReadMessage, type ReadRequest } from '../../../src/server/contract/requests.ts';
 import type { ClientMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { encodeOperation } from '../../../src/wire/operations/operation-codec.ts';
+import { newScheduler, stepBudgets } from '../../support/scheduler.ts';
 import { ALL, bytes, put, SCAN } from '../kv/store.ts';
 import { Bench, heartbeat, HEARTBEAT_MS, STEPS_PER_TURN } from './loop-bench.ts';
 import { from } from './sender.ts';
@@ -120,7 +121,8 @@ test('a read whose client has given up is stopped', () => {
 });
 
 test('a long read restarts and lets writes pass when the writes that wait for it use too much memory', () => {
-  const reads = new LongReads(STEPS_PER_TURN);
+  const scheduler = newScheduler({ budgets: stepBudgets(STEPS_PER_TURN) });
+  const reads = new LongReads(scheduler, (request) => ask(request));
   const told: number[] = [];
   let begun = 0;
   const ask = (request: ReadRequest): void => {
@@ -128,8 +130,10 @@ test('a long read restarts and lets writes pass when the writes that wait for it
     const answer = (): number => told.push(number);
     reads.take({ request, work: stepsOf(KEYS), answer });
   };
-  const turn = (now: number, waitingBytes: number): void =>
-    reads.turn(now, { isBehind: waitingBytes > 0, waitingBytes }, ask);
+  const turn = (now: number, waitingBytes: number): void => {
+    scheduler.beginTurn(now);
+    reads.turn(now, { isBehind: waitingBytes > 0, waitingBytes });
+  };
   ask(readRequest(from(1), read(101, compareAll), 0));
   turn(0, 0);
   turn(10, 16 << 20);
@@ -159,7 +163,8 @@ test('a write that has waited four seconds for a long read is applied, and the r
 });
 
 test('a read does not restart because of a write that has just arrived, however long the read already takes', () => {
-  const reads = new LongReads(STEPS_PER_TURN);
+  const scheduler = newScheduler({ budgets: stepBudgets(STEPS_PER_TURN) });
+  const reads = new LongReads(scheduler, (request) => ask(request));
   let begun = 0;
   let told = 0;
   const ask = (request: ReadRequest): void => {
@@ -169,7 +174,8 @@ test('a read does not restart because of a write that has just arrived, however 
   ask(readRequest(from(1), read(101, compareAll), 0));
   for (let turn = 0; turn < TURNS; turn += 1) {
     expect({ told, begun }).toEqual({ told: 0, begun: turn === 0 ? 1 : 2 });
-    reads.turn(2_000 * turn, { isBehind: turn === TURNS - 1, waitingBytes: 0 }, ask);
+    scheduler.beginTurn(2_000 * turn);
+    reads.turn(2_000 * turn, { isBehind: turn === TURNS - 1, waitingBytes: 0 });
   }
   expect({ told, begun }).toEqual({ told: 1, begun: 2 });
 });
@@ -186,17 +192,21 @@ test('the first entry of a new leader, which is empty, waits for at most one of 
 
 test('with many queued small reads, each is checked for cancellation only a few times', () => {
   const CLIENTS = 200;
-  const reads = new LongReads(1);
+  const scheduler = newScheduler({ budgets: stepBudgets(1) });
+  const reads = new LongReads(scheduler, (request) => ask(request));
   let looks = 0;
   let told = 0;
   const ask = (request: ReadRequest): void =>
-    reads.take({ request, work: stepsOf(1), answer: () => (told += 1) && 0 });
+    reads.take({ request, work: stepsOf(2), answer: () => (told += 1) && 0 });
   for (let client = 1; client <= CLIENTS; client += 1) {
     const request = readRequest(from(client), read(1, compareAll), 0);
     const settled = { get: () => (looks += 1) === 0 };
     ask(Object.defineProperty(request, 'settled', settled));
   }
-  for (let turn = 1; turn <= CLIENTS; turn += 1) reads.turn(turn, { isBehind: false, waitingBytes: 0 }, ask);
+  for (let turn = 1; turn <= 2 * CLIENTS; turn += 1) {
+    scheduler.beginTurn(turn);
+    reads.turn(turn, { isBehind: false, waitingBytes: 0 });
+  }
   expect(told).toBe(CLIENTS);
   expect(looks).toBeLessThan(10 * CLIENTS);
 });

@@ -22,11 +22,15 @@ import type { PeerMessage } from '../../../src/wire/messages/peer-protocol.ts';
 import { FIRST_LEVEL } from '../../../src/wire/versions.ts';
 import { from } from './sender.ts';
 import { NEVER_FULL } from '../../support/client-memory.ts';
+import { newScheduler, stepBudgets } from '../../support/scheduler.ts';
+import type { LaneBudget } from '../../../src/server/scheduling/lane.ts';
+import { STEP_US, TURN } from '../../../src/server/scheduling/scheduler.ts';
 
 export const N1: MemberId = asMemberId('n1');
 export const N2: MemberId = asMemberId('n2');
 export const HEARTBEAT_MS = 50;
 export const STEPS_PER_TURN = 10;
+export const DEFAULT_STEPS_PER_TURN = TURN.apply.maxUs / STEP_US;
 
 /** A write without a session. */
 export function write(id: number, operation: Operation): ClientMessage {
@@ -43,6 +47,8 @@ export function write(id: number, operation: Operation): ClientMessage {
 interface BenchOptions {
   readonly uncommittedBytesMax?: number;
   readonly stepsPerTurn?: number;
+  /** The budget of the scheduler's lane `reads`. */
+  readonly reads?: LaneBudget;
   readonly memory?: StateMemory;
   readonly callerWeights?: CallerWeights;
   readonly rules?: AccessRules;
@@ -73,6 +79,7 @@ export class Bench {
     {
       uncommittedBytesMax = 1 << 20,
       stepsPerTurn = STEPS_PER_TURN,
+      reads = TURN.reads,
       memory = ALL_IN_MEMORY,
       callerWeights = new Map(),
       ...access
@@ -116,6 +123,7 @@ export class Bench {
       lacks: () => expect.unreachable('no log is compacted'),
       toPeer: (_peer, message) => this.toPeer.push(message),
       answerMemory: NEVER_FULL,
+      scheduler: newScheduler({ weights: callerWeights, budgets: { ...stepBudgets(stepsPerTurn), reads } }),
       toClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
       closeClient: (connection) => this.closed.push(connection),
       roomBytes: () => Infinity,
@@ -133,7 +141,6 @@ export class Bench {
         meters: this.meters,
         limits: { ...DEFAULT_LIMITS, callerWeights },
         ...CORE_LIMITS,
-        stepsPerTurn,
         history: { keptMs: 3_600_000, keptRevisions: 3, keptBytes: Infinity },
         clusterTimeMs: 0,
         restored: { index: 0, term: 0 },

@@ -116,7 +116,8 @@ describe('a leader', () => {
   });
 
   it('answers only some of the slow reads in each turn, even if their results are small', () => {
-    const bench = leader();
+    const bench = new Bench(VOTERS, { reads: { maxUs: 16 } });
+    bench.lead(600);
     const scan = { type: 'scan', range: ALL, limit: 0, reverse: false, keysOnly: false } as const;
     const filter = { minModRevision: 1, maxModRevision: 1, minCreateRevision: 0, maxCreateRevision: 0 };
     const count = { type: 'past', revision: 0, filter, read: { ...scan, countOnly: true } } as const;

@@ -88,9 +88,15 @@ const LIGHT = 8;
  */
 const TUNINGS: readonly Partial<CoreTuning>[] = [
   {},
-  { tailBytesMax: 2_048, stepsPerTurn: 1, checkInvariants: 'all' },
+  { tailBytesMax: 2_048, budgets: { apply: { maxUs: 2 }, longReads: { maxUs: 2 } }, checkInvariants: 'all' },
   { windowMessages: 1, appendBytesMax: 256, entryBytesMax: 256, tailBytesMax: 1_024, checkInvariants: 'all' },
-  { windowMessages: 3, windowBytes: 1_024, appendBytesMax: 512, entryBytesMax: 128, stepsPerTurn: 2 },
+  {
+    windowMessages: 3,
+    windowBytes: 1_024,
+    appendBytesMax: 512,
+    entryBytesMax: 128,
+    budgets: { apply: { maxUs: 4 }, longReads: { maxUs: 4 } },
+  },
 ];
 
 const PAGES: readonly Partial<NodeLimits>[] = [{}, { pageRecordsMax: 4, pageBytesMax: 100 }];

@@ -18,6 +18,7 @@ import { CLUSTER_ID } from '../../storage/snapshot-calls.ts';
 import { ManualClock } from '../../transport/manual-clock.ts';
 import { instantDisk } from './snapshot-nodes.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
+import { newScheduler } from '../../../support/scheduler.ts';
 
 const INCARNATION = '1'.repeat(32);
 
@@ -78,6 +79,7 @@ export class LoneNode {
         voters: () => genesis.voters.map(({ id }) => memberNamed(id)),
         toPeer: (peer, message) => this.hears(peer, message),
         answerMemory: NEVER_FULL,
+        scheduler: newScheduler(),
         toClient: (_connection, message) => message.type !== 'changes' && this.toClient.push(message),
         closeClient: () => {},
         flush: () => {},

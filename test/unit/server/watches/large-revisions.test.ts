@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../../src/kv/index.ts';
 import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
-import { COST_PER_TURN, FOLLOWED_MAX, LOOKS_PER_PIECE } from '../../../../src/server/watches/costs.ts';
+import { TURN } from '../../../../src/server/scheduling/scheduler.ts';
+import { FOLLOWED_MAX, LOOK_US, LOOKS_PER_PIECE } from '../../../../src/server/watches/costs.ts';
 import { readFrom } from '../../../../src/server/watches/topics.ts';
 import { ALL, between, compact, one, put, remove } from '../../kv/store.ts';
 import { WatchBench } from './watcher.ts';
@@ -10,7 +11,8 @@ const KEYS = 30_000;
 
 /** A store with this number of keys, which are then deleted in one revision. */
 function filled(keys: number, keyBytes = 8): WatchBench {
-  const bench = new WatchBench();
+  // Watches that are behind get as little time as the others, so that one size of revision serves all tests.
+  const bench = new WatchBench({}, { reads: TURN.notify });
   for (let at = 0; at < keys; at += 500) {
     const some = Array.from({ length: Math.min(500, keys - at) }, (_, each) =>
       put(String(at + each).padStart(keyBytes, 'k'), ''),
@@ -89,7 +91,7 @@ test.each([
 );
 
 /** A number of deletions that takes more than one turn and less than two. */
-const MANY = COST_PER_TURN + 2 * LOOKS_PER_PIECE;
+const MANY = TURN.notify.maxUs / LOOK_US + 2 * LOOKS_PER_PIECE;
 
 test('a large revision is read in parts, once for all watches that are up to date, which then get later changes', () => {
   const bench = filled(MANY);

@@ -9,6 +9,8 @@ import { DEFAULT_LIMITS } from '../../../../src/wire/defaults.ts';
 import { decodeWatchEvents } from '../../../../src/wire/messages/watch-events.ts';
 import { ALL, Store, text } from '../../kv/store.ts';
 import { NEVER_FULL } from '../../../support/client-memory.ts';
+import { newScheduler } from '../../../support/scheduler.ts';
+import type { Scheduler, SchedulerOptions } from '../../../../src/server/scheduling/scheduler.ts';
 
 type WatchMessage = Extract<ClientMessage, { type: 'watch' }>;
 type Told = Extract<ServerMessage, { type: 'events' | 'progress' | 'failed' }>;
@@ -19,12 +21,15 @@ const PLENTY = 1 << 30;
 export class WatchBench {
   readonly store = new Store(createStateMachine());
   readonly watches: Watches;
+  readonly #scheduler: Scheduler;
   /** One element for each watch that a message was sent to. */
   readonly told: { readonly connection: number; readonly id: number; readonly message: Told }[] = [];
   now = 0;
 
-  constructor(limits: Partial<NodeLimits> = {}) {
+  constructor(limits: Partial<NodeLimits> = {}, budgets: SchedulerOptions['budgets'] = {}) {
+    this.#scheduler = newScheduler({ budgets });
     const ports = {
+      scheduler: this.#scheduler,
       answerMemory: NEVER_FULL,
       toClient: (connection: number, message: ServerMessage) => this.#heard(connection, message),
     };
@@ -74,7 +79,11 @@ export class WatchBench {
   }
 
   turn(): void {
-    this.watches.turn(this.now);
+    serveWatches(this.#scheduler, this.watches, this.now);
+  }
+
+  get wakeAt(): number {
+    return this.#scheduler.hasWork ? 0 : this.watches.wakeAt;
   }
 
   /** Runs turns until no more are requested. Returns their number. */
@@ -83,7 +92,7 @@ export class WatchBench {
     do {
       this.turn();
       turns += 1;
-    } while (this.watches.wakeAt <= this.now && turns < 10_000);
+    } while (this.wakeAt <= this.now && turns < 10_000);
     return turns;
   }
 
@@ -96,6 +105,14 @@ export class WatchBench {
     for (const each of own) this.told.splice(this.told.indexOf(each), 1);
     return own.map(({ message }) => inWords(message));
   }
+}
+
+/** Does for watches what one turn of the node's loop does. */
+export function serveWatches(scheduler: Scheduler, watches: Watches, now: number): void {
+  scheduler.beginTurn(now);
+  watches.beforeServing();
+  scheduler.serveState();
+  watches.afterServing(now);
 }
 
 export function inWords(message: Told): string {

@@ -100,7 +100,7 @@ describe('the flow control credit of a watch', () => {
     expect(bench.heard(1)).toEqual(['through 0', '2: put a=1']);
     expect(bench.heard(2)).toHaveLength(4);
     bench.run(put('a', '4'));
-    expect(bench.watches.wakeAt).toBe(Number.POSITIVE_INFINITY);
+    expect(bench.wakeAt).toBe(Number.POSITIVE_INFINITY);
     bench.watches.credit(1, 1, 1_000);
     bench.settle();
     expect(bench.heard(1)).toEqual(['3: put a=2', '4: put b=3', '5: put a=4']);
@@ -132,7 +132,7 @@ describe('a progress notification that a client requests', () => {
     bench.watches.askProgress(1, 1);
     bench.settle();
     expect(bench.heard(1)).toEqual(['through 0', '2: put a=1']);
-    expect(bench.watches.wakeAt).toBe(Number.POSITIVE_INFINITY);
+    expect(bench.wakeAt).toBe(Number.POSITIVE_INFINITY);
     bench.watches.credit(1, 1, 1_000);
     bench.settle();
     expect(bench.heard(1)).toEqual(['3: put a=2', 'through 3']);
@@ -164,7 +164,7 @@ describe('a periodic progress notification', () => {
     bench.watch(1, { range: one('a'), progressMs: 1_000 });
     bench.watch(2, { range: one('a'), progressMs: 1_000, creditBytes: 0 });
     bench.run(put('b', '1'));
-    expect(bench.watches.wakeAt).toBe(1_000);
+    expect(bench.wakeAt).toBe(1_000);
     bench.now = 900;
     bench.run(put('a', '2'));
     bench.now = 1_000;
@@ -185,9 +185,9 @@ describe('a periodic progress notification for very many watches', () => {
     bench.told.length = 0;
     bench.now = 1_000;
     bench.turn();
-    expect([bench.told.length, bench.watches.wakeAt <= bench.now]).toEqual([1_000, true]);
+    expect([bench.told.length, bench.wakeAt <= bench.now]).toEqual([1_000, true]);
     bench.settle();
-    expect([bench.told.length, bench.watches.wakeAt]).toEqual([2_500, 2_000]);
+    expect([bench.told.length, bench.wakeAt]).toEqual([2_500, 2_000]);
   });
 });
 
@@ -200,11 +200,11 @@ describe('a periodic progress notification for a watch without credit', () => {
     bench.now = 1_500;
     bench.settle();
     expect(bench.heard(1)).toEqual(['through 0', '2: put a=1']);
-    expect(bench.watches.wakeAt).toBe(Number.POSITIVE_INFINITY);
+    expect(bench.wakeAt).toBe(Number.POSITIVE_INFINITY);
     bench.watches.credit(1, 1, 1_000);
     bench.settle();
     expect(bench.heard(1)).toEqual(['through 2']);
-    expect(bench.watches.wakeAt).toBe(2_500);
+    expect(bench.wakeAt).toBe(2_500);
     bench.watches.cancel(1, 1);
     bench.now = 2_500;
     bench.settle();
@@ -271,9 +271,9 @@ describe('a node', () => {
     for (const connection of connections)
       for (let id = 1; id <= 800; id += 1) bench.watch(id, {}, connection);
     for (const connection of connections) bench.watches.closeConnection(connection);
-    expect([bench.watches.count, bench.watches.wakeAt]).toEqual([1_400, 0]);
-    bench.watches.turn(0);
-    bench.watches.turn(0);
+    expect([bench.watches.count, bench.wakeAt]).toEqual([1_400, 0]);
+    bench.turn();
+    bench.turn();
     expect(bench.watches.count).toBe(0);
   });
 
@@ -293,6 +293,7 @@ describe('a node', () => {
     const bench = new WatchBench();
     for (let id = 1; id <= 1_500; id += 1) bench.watch(id, {}, id);
     expect([bench.watches.failSome('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([false, 500]);
+    bench.turn();
     expect([bench.watches.failSome('NO_QUORUM', 'no leader'), bench.watches.count]).toEqual([true, 0]);
   });
 });

@@ -1,8 +1,8 @@
 /**
- * Queues requests until there is capacity for them. Nearly always, all requests can proceed at once. Under overload,
- * callers (client identities) are served by deficit round robin (Shreedhar and Varghese 1995): each round-robin turn
- * grants a caller 64 KiB, and the caller's connections share its turns. So a caller with many requests or connections
- * delays only itself.
+ * Queues writes until the log, or the connection to the leader, has room for them. That room is counted in bytes, and
+ * not in time. Nearly always, all writes can proceed at once. Under overload, callers are served by `RoundRobin`: each
+ * round-robin turn grants a caller 64 KiB, and the caller's connections share its turns. So a caller with many requests
+ * or connections delays only itself. The size of a write is known, so a queue saves up for it and never gets into debt.
  *
  *   caller a   a1 a2 a3, of 1 MiB each                     a1 is taken in the 16th turn of its caller, a2 in the 32nd
  *   caller b   b1 on one connection, b2 on another one     b1 is taken in the next turn of its caller, b2 a turn later
@@ -10,6 +10,8 @@
  * `take` is called in every iteration of the event loop. Its cost depends on the number of new and taken items, not on
  * the number of waiting items.
  */
+import { RoundRobin } from './round-robin.ts';
+
 export interface FairQueueOptions<T> {
   readonly callerOf: (item: T) => unknown;
   /** Returns how many consecutive round-robin turns the item's caller gets. */
@@ -31,20 +33,8 @@ export interface FairQueueOptions<T> {
   readonly goesWith: (item: T, before: T) => boolean;
 }
 
-/** The queues of one caller. */
-interface Group<T> {
-  readonly caller: unknown;
-  readonly weight: number;
-  /** How many more round-robin turns this caller gets before the next caller is served. */
-  turnsLeft: number;
-  /** The caller's queues, one for each owner (connection). None of them is empty. */
-  readonly queues: Map<unknown, OwnerQueue<T>>;
-  /** The caller's queues in round-robin order. May include queues that have become empty. */
-  turns: Rotation<OwnerQueue<T>>;
-}
-
 interface OwnerQueue<T> {
-  readonly group: Group<T>;
+  readonly caller: unknown;
   readonly owner: unknown;
   items: T[];
   /** The deficit counter: the bytes that this queue was granted in earlier round-robin turns and has not used. */
@@ -62,10 +52,9 @@ export class FairQueue<T> {
   readonly #options: FairQueueOptions<T>;
   /** New items that are not in a queue yet. */
   #fresh: T[] = [];
-  /** The group of queues of each caller. Every group has at least one queue. */
-  readonly #groups = new Map<unknown, Group<T>>();
-  /** The callers' groups in round-robin order. May include groups that have become empty. */
-  #turns = new Rotation<Group<T>>();
+  /** The queues by caller and owner (connection). None of them is empty. */
+  readonly #queues = new Map<unknown, Map<unknown, OwnerQueue<T>>>();
+  readonly #turns = new RoundRobin<unknown, OwnerQueue<T>>(TURN_BYTES);
   /**
    * The queues whose first item has changed since the last `take`, in round-robin order. `take` looks for priority
    * items only in these queues, because it has already checked the others.
@@ -102,12 +91,12 @@ export class FairQueue<T> {
    */
   take(roomBytes: number): readonly T[] {
     if (this.#length === 0) return [];
-    if (this.#groups.size === 0 && this.#fits(roomBytes)) return this.takeAll();
+    if (this.#turns.size === 0 && this.#fits(roomBytes)) return this.takeAll();
     this.#enqueueFresh();
     if (2 * this.#addedSinceScan >= this.#length) this.#dropObsolete();
     const taken = this.#takeAhead();
     let leftBytes = roomBytes;
-    while (leftBytes > 0 && this.#groups.size > 0) {
+    while (leftBytes > 0 && this.#turns.size > 0) {
       for (const item of this.#nextTurn(leftBytes)) {
         taken.push(item);
         leftBytes -= this.#options.bytesOf(item);
@@ -119,13 +108,14 @@ export class FairQueue<T> {
   takeAll(): readonly T[] {
     const { isOver } = this.#options;
     let all = this.#fresh;
-    if (this.#groups.size > 0) {
-      all = this.#inTurn()
+    if (this.#turns.size > 0) {
+      all = this.#turns
+        .flows()
         .flatMap(({ items }) => items)
         .concat(this.#fresh);
-      this.#groups.clear();
+      this.#queues.clear();
+      this.#turns.clear();
     }
-    this.#turns = new Rotation();
     this.#changed = new Set();
     this.#fresh = [];
     this.#length = 0;
@@ -156,15 +146,16 @@ export class FairQueue<T> {
   }
 
   #enqueueFresh(): void {
-    const { callerOf, ownerOf } = this.#options;
+    const { callerOf, ownerOf, weightOf } = this.#options;
     for (const item of this.#fresh) {
-      const group = this.#groupOf(callerOf(item), item);
-      const owner = ownerOf(item);
-      const queue = group.queues.get(owner);
+      const [caller, owner] = [callerOf(item), ownerOf(item)];
+      const queues = this.#queues.get(caller) ?? new Map<unknown, OwnerQueue<T>>();
+      const queue = queues.get(owner);
       if (queue === undefined) {
-        const first = { group, owner, items: [item], creditBytes: 0 };
-        group.queues.set(owner, first);
-        this.#moveToBack(first);
+        const first = { caller, owner, items: [item], creditBytes: 0 };
+        this.#queues.set(caller, queues.set(owner, first));
+        this.#turns.add(caller, weightOf(item), first);
+        this.#changed.add(first);
       } else {
         queue.items.push(item);
       }
@@ -173,39 +164,20 @@ export class FairQueue<T> {
     this.#fresh = [];
   }
 
-  #groupOf(caller: unknown, item: T): Group<T> {
-    const known = this.#groups.get(caller);
-    if (known !== undefined) return known;
-    const weight = this.#options.weightOf(item);
-    const group: Group<T> = { caller, weight, turnsLeft: weight, queues: new Map(), turns: new Rotation() };
-    this.#groups.set(caller, group);
-    this.#turns.push(group);
-    return group;
-  }
-
   /** Removes an empty queue. */
-  #remove({ group, owner }: OwnerQueue<T>): void {
-    group.queues.delete(owner);
-    if (group.queues.size === 0) this.#groups.delete(group.caller);
-  }
-
-  /**
-   * Makes this queue the last of its caller's queues in round-robin order. Also marks the queue, so that the next
-   * `take` checks whether its first item has priority.
-   */
-  #moveToBack(queue: OwnerQueue<T>): void {
-    queue.group.turns.push(queue);
-    this.#changed.delete(queue);
-    this.#changed.add(queue);
+  #remove(queue: OwnerQueue<T>): void {
+    const queues = this.#queues.get(queue.caller);
+    queues?.delete(queue.owner);
+    if (queues?.size === 0) this.#queues.delete(queue.caller);
+    this.#turns.delete(queue.caller, queue);
   }
 
   /** Drops all obsolete items (`isOver`), and the queues that become empty. */
   #dropObsolete(): void {
     const { isOver } = this.#options;
-    const queues = this.#inTurn();
     const changed = this.#changed;
     this.#changed = new Set();
-    for (const queue of queues) {
+    for (const queue of this.#turns.flows()) {
       const { items } = queue;
       const isShorter = items.some(isOver);
       if (isShorter) queue.items = items.filter((item) => !isOver(item));
@@ -213,15 +185,7 @@ export class FairQueue<T> {
       if (queue.items.length === 0) this.#remove(queue);
       else if (isShorter || changed.has(queue)) this.#changed.add(queue);
     }
-    this.#turns = new Rotation(this.#turns.all.filter((group) => group.queues.size > 0));
-    for (const group of this.#turns.all) {
-      group.turns = new Rotation(group.turns.all.filter(({ items }) => items.length > 0));
-    }
     this.#addedSinceScan = 0;
-  }
-
-  #inTurn(): OwnerQueue<T>[] {
-    return this.#turns.all.flatMap(({ turns }) => turns.all).filter(({ items }) => items.length > 0);
   }
 
   /**
@@ -230,17 +194,9 @@ export class FairQueue<T> {
    */
   #nextTurn(roomBytes: number): readonly T[] {
     const { isOver, bytesOf, goesWith } = this.#options;
-    const group = this.#turns.first;
-    if (group === undefined) return [];
-    group.turnsLeft -= 1;
-    if (group.turnsLeft === 0 || group.queues.size === 0) this.#turns.shift();
-    if (group.queues.size === 0) return [];
-    if (group.turnsLeft === 0) {
-      group.turnsLeft = group.weight;
-      this.#turns.push(group);
-    }
-    const queue = group.turns.shift();
-    if (queue === undefined || queue.items.length === 0) return [];
+    const queue = this.#turns.next();
+    if (queue === undefined) return [];
+    this.#turns.charge(queue.caller, TURN_BYTES);
     const taken: T[] = [];
     let leftBytes = roomBytes;
     let count = 0;
@@ -259,52 +215,17 @@ export class FairQueue<T> {
     }
     queue.items.splice(0, count);
     this.#length -= count;
+    this.#changed.delete(queue);
     const [next] = queue.items;
     if (next !== undefined) {
       // Cap the queue's unused byte allowance at the size of its next item. Otherwise a queue that is held up by
       // `roomBytes` would gain allowance in every round, and later spend it in a burst.
       queue.creditBytes = Math.min(queue.creditBytes, bytesOf(next));
-      this.#moveToBack(queue);
+      this.#turns.rotate(queue.caller, queue);
+      this.#changed.add(queue);
     } else {
       this.#remove(queue);
-      this.#changed.delete(queue);
     }
     return taken;
-  }
-}
-
-/** A FIFO queue for round-robin scheduling. `shift` takes amortized constant time. */
-class Rotation<T> {
-  #items: T[];
-  #shifted = 0;
-
-  constructor(items: T[] = []) {
-    this.#items = items;
-  }
-
-  get all(): T[] {
-    return this.#items.slice(this.#shifted);
-  }
-
-  get first(): T | undefined {
-    return this.#items[this.#shifted];
-  }
-
-  push(item: T): void {
-    this.#items.push(item);
-  }
-
-  /**
-   * Removes and returns the first item. The array is compacted only when half of it is consumed, to avoid moving all
-   * items at each call.
-   */
-  shift(): T | undefined {
-    const item = this.#items[this.#shifted];
-    this.#shifted += 1;
-    if (2 * this.#shifted >= this.#items.length) {
-      this.#items.splice(0, this.#shifted);
-      this.#shifted = 0;
-    }
-    return item;
   }
 }

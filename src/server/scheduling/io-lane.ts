@@ -1,0 +1,157 @@
+/**
+ * The lane for the work of protocol adapters: decoding requests, and encoding large responses. It runs outside of
+ * `NodeLoop`, because it produces the loop's events and must also run while the node has no loop. So it schedules its
+ * own turns. It also slows down principals that send too much: its budget shrinks while several principals are active,
+ * and a principal with a lasting backlog is paused (bulk-pauses.ts).
+ */
+import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
+import type { Millis } from '../../raft/contract/types.ts';
+import type { Cancel, Clock } from '../../transport/index.ts';
+import { BulkPauses } from './bulk-pauses.ts';
+import { Lane, type LaneBudget, type Micros, type Task } from './lane.ts';
+
+/** A principal counts as active for this many turns after its last request. */
+const ACTIVE_TURNS = 100;
+/** The least cost of a piece of work that is measured. The clock counts whole milliseconds. */
+const MIN_MEASURED_US: Micros = 25;
+
+export interface IoLaneOptions {
+  readonly clock: Clock & { endOfTurn(task: () => void): Cancel };
+  readonly weights: CallerWeights | undefined;
+  /** The budget while at most one principal is active, and while several are. */
+  readonly alone: LaneBudget;
+  readonly shared: LaneBudget;
+}
+
+export class IoLane extends Lane {
+  readonly pauses: BulkPauses;
+  readonly #options: IoLaneOptions;
+  #turn = 0;
+  /** The active principals, each with the turn of its last request; the least recent first. */
+  readonly #active = new Map<Caller, number>();
+  #cancelTurn: Cancel | null = null;
+  /** When the last turn with waiting tasks began, and the principals that it served. */
+  #last: { readonly at: Millis; principals: readonly Caller[] } | null = null;
+  /** The piece of work that is being measured. */
+  #piece: { readonly principal: Caller; readonly since: Millis } | null = null;
+  #isMeasuring = false;
+  /** True if the turn continues when the measured work has ended. */
+  #isTurnOpen = false;
+
+  constructor(options: IoLaneOptions) {
+    const pauses = new BulkPauses(options.clock, options.weights);
+    super({
+      budget: options.alone,
+      weights: options.weights,
+      isBlocked: (principal) => pauses.isPaused(principal),
+    });
+    this.pauses = pauses;
+    this.#options = options;
+  }
+
+  /** Records that a frame or a call of the principal has arrived. */
+  arrived(principal: Caller): void {
+    this.pauses.noteFrame(principal);
+    if (this.#active.get(principal) === this.#turn) return;
+    this.#active.delete(principal);
+    this.#active.set(principal, this.#turn);
+  }
+
+  override add(task: Task, kind?: 'urgent'): void {
+    super.add(task, kind);
+    this.#scheduleTurn();
+  }
+
+  /** Calls `work` as soon as the principal's budget allows, and charges `costUs` for it. */
+  run(principal: Caller, costUs: Micros, work: () => void): void {
+    const run = (): 'done' => {
+      this.charge(principal, costUs);
+      work();
+      return 'done';
+    };
+    if (this.mayRun(principal)) run();
+    else this.add({ principal, run });
+  }
+
+  /**
+   * Resolves when the principal may run a piece of work whose cost cannot be estimated, such as Node.js parsing HTTP/2
+   * frames. The time is measured until the next piece begins, or until all promise callbacks have run.
+   */
+  async wait(principal: Caller): Promise<void> {
+    this.#endPiece();
+    if (this.mayRun(principal)) {
+      this.charge(principal, MIN_MEASURED_US);
+      return this.#beginPiece(principal);
+    }
+    await new Promise<void>((resolve) => {
+      this.run(principal, MIN_MEASURED_US, () => {
+        resolve();
+        this.#beginPiece(principal);
+        this.interrupt();
+      });
+    });
+  }
+
+  /** Renews the budget. Called when the node has sent its responses. */
+  flushed(): void {
+    if (this.#cancelTurn === null && !this.#isTurnOpen) this.#last = null;
+    this.#renew();
+  }
+
+  #beginPiece(principal: Caller): void {
+    this.#piece = { principal, since: this.#options.clock.now() };
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    // A tick that a promise callback schedules runs after all promise callbacks, also those that are queued later.
+    queueMicrotask(() => process.nextTick(this.#afterPieces));
+  }
+
+  #endPiece(): void {
+    if (this.#piece === null) return;
+    const { principal, since } = this.#piece;
+    this.#piece = null;
+    this.charge(principal, 1_000 * (this.#options.clock.now() - since));
+  }
+
+  readonly #afterPieces = (): void => {
+    this.#isMeasuring = false;
+    this.#endPiece();
+    if (this.#isTurnOpen) this.#continueTurn();
+  };
+
+  #renew(): void {
+    this.#turn += 1;
+    for (const [principal, turn] of this.#active) {
+      if (this.#turn - turn <= ACTIVE_TURNS) break;
+      if (!this.pauses.isPaused(principal)) this.#active.delete(principal);
+    }
+    this.renew(this.#active.size > 1 ? this.#options.shared : this.#options.alone);
+  }
+
+  readonly #scheduleTurn = (): void => {
+    this.wake();
+    this.#cancelTurn ??= this.#options.clock.endOfTurn(this.#beginTurn);
+  };
+
+  readonly #beginTurn = (): void => {
+    this.#cancelTurn = null;
+    const now = this.#options.clock.now();
+    const { principals = [], at = now } = this.#last ?? {};
+    for (const principal of principals) {
+      // Work that is charged to `node` belongs to several clients, and a pause would delay all of them.
+      if (principal !== 'node' && this.hasTasksOf(principal)) this.pauses.noteBacklog(principal, now - at);
+    }
+    this.#last = { at: now, principals: [] };
+    this.#renew();
+    this.#continueTurn();
+  };
+
+  #continueTurn(): void {
+    this.serve();
+    this.#isTurnOpen = this.#isMeasuring;
+    if (this.#isTurnOpen) return;
+    if (this.#last !== null) this.#last.principals = [...this.served];
+    if (this.hasWork) this.#scheduleTurn();
+    else if (!this.isEmpty) this.pauses.afterPause(this.#scheduleTurn);
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * One kind of work, with its part of the budget of an event-loop turn. Work that fits into the budget runs at once.
+ * Other work waits as a task, and `serve` runs the tasks round-robin by principal:
+ *
+ *   if (lane.mayRun(principal)) lane.charge(principal, work());
+ *   else lane.add(task);
+ */
+import { type Caller, type CallerWeights, weightOf } from '../../kv/contract/caller.ts';
+import { RoundRobin } from './round-robin.ts';
+
+/** Processor time in microseconds. It is estimated from the work, so that a simulated run is repeatable. */
+export type Micros = number;
+
+/** The time for one event-loop turn. The last piece of work may exceed it. */
+export interface LaneBudget {
+  readonly maxUs: Micros;
+  /** The part of `maxUs` that a principal of weight 1 may use. @default maxUs */
+  readonly maxPrincipalUs?: Micros;
+}
+
+export interface Task {
+  /** `node` for work that belongs to no single client. */
+  readonly principal: Caller;
+  /**
+   * Works for about `sliceUs`, or for one piece that cannot be divided, and calls `Lane.charge` for it. Returns `more`
+   * to run again as soon as the budget allows, and `nextTurn` if it cannot continue in this turn.
+   */
+  run(sliceUs: Micros): 'done' | 'more' | 'nextTurn';
+}
+
+export interface LaneOptions {
+  readonly budget: LaneBudget;
+  readonly weights?: CallerWeights | undefined;
+  /** Returns true if the tasks of a principal must not run now. The owner calls `wake` when that may have changed. */
+  readonly isBlocked?: (principal: Caller) => boolean;
+}
+
+/** A principal's part of a turn is served in this many slices, so that waiting principals alternate within a turn. */
+const SLICES = 8;
+/** The cost of running a task, apart from its work. It also ends a turn whose tasks report no cost. */
+const RUN_US: Micros = 2;
+
+export class Lane {
+  readonly #options: LaneOptions;
+  readonly #sliceUs: Micros;
+  readonly #tasks: RoundRobin<Caller, Task>;
+  /** The tasks that have returned `nextTurn` during the current call of `serve`. */
+  readonly #deferred = new Set<Task>();
+  #budget: LaneBudget;
+  #spentUs: Micros = 0;
+  #spentBy = new Map<Caller, Micros>();
+  #running: Caller | null = null;
+  #isInterrupted = false;
+  /** True if `serve` has found all waiting principals blocked. */
+  #isIdle = false;
+
+  constructor(options: LaneOptions) {
+    const { maxUs, maxPrincipalUs = maxUs } = options.budget;
+    this.#options = options;
+    this.#budget = options.budget;
+    this.#sliceUs = Math.max(RUN_US, maxPrincipalUs / SLICES);
+    this.#tasks = new RoundRobin(this.#sliceUs);
+  }
+
+  get maxUs(): Micros {
+    return this.#budget.maxUs;
+  }
+
+  get isEmpty(): boolean {
+    return this.#tasks.size === 0;
+  }
+
+  /** True if a task could run, so that the next turn should follow at once. */
+  get hasWork(): boolean {
+    return this.#tasks.size > 0 && !this.#isIdle;
+  }
+
+  /** The principals that have been charged since `renew`. */
+  get served(): Iterable<Caller> {
+    return this.#spentBy.keys();
+  }
+
+  hasTasksOf(principal: Caller): boolean {
+    return this.#tasks.hasFlows(principal);
+  }
+
+  /** Returns the time that the principal may still use in this turn. */
+  leftUs(principal: Caller): Micros {
+    const { maxUs, maxPrincipalUs = maxUs } = this.#budget;
+    const ownUs =
+      maxPrincipalUs * weightOf(this.#options.weights, principal) - (this.#spentBy.get(principal) ?? 0);
+    return Math.max(0, Math.min(ownUs, maxUs - this.#spentUs));
+  }
+
+  /** Whether work may run at once. It may not overtake waiting tasks of its principal, unless one of them asks. */
+  mayRun(principal: Caller): boolean {
+    if (this.#tasks.size > 0 && this.#running !== principal && this.#tasks.hasFlows(principal)) return false;
+    return this.leftUs(principal) > 0 && this.#options.isBlocked?.(principal) !== true;
+  }
+
+  charge(principal: Caller, costUs: Micros): void {
+    this.#spentUs += costUs;
+    this.#spentBy.set(principal, (this.#spentBy.get(principal) ?? 0) + costUs);
+    if (this.#tasks.size > 0) this.#tasks.charge(principal, costUs);
+  }
+
+  /** Queues a task, unless it is queued already. An `urgent` task runs once ahead of its principal's other tasks. */
+  add(task: Task, kind?: 'urgent'): void {
+    this.#tasks.add(task.principal, weightOf(this.#options.weights, task.principal), task, kind);
+    this.#isIdle = false;
+  }
+
+  delete(task: Task): void {
+    this.#tasks.delete(task.principal, task);
+    this.#deferred.delete(task);
+  }
+
+  clear(): void {
+    this.#tasks.clear();
+    this.#deferred.clear();
+  }
+
+  wake(): void {
+    this.#isIdle = false;
+  }
+
+  /** Makes `serve` return after the task that is running. */
+  interrupt(): void {
+    this.#isInterrupted = true;
+  }
+
+  /** Begins a new turn. */
+  renew(budget = this.#budget): void {
+    this.#budget = budget;
+    this.#spentUs = 0;
+    // Replace the map instead of clearing it: clearing a long-lived map is slower in V8.
+    if (this.#spentBy.size > 0) this.#spentBy = new Map();
+  }
+
+  /** Runs tasks until the budget is used up, or none of them can continue. */
+  serve(): void {
+    if (!this.hasWork) return;
+    this.#isInterrupted = false;
+    let isIdle = true;
+    for (let task = this.#tasks.next(); task !== undefined; task = this.#tasks.next()) {
+      const leftUs = this.leftUs(task.principal);
+      const isBlocked = this.#options.isBlocked?.(task.principal) === true;
+      isIdle &&= isBlocked && this.#spentUs < this.maxUs;
+      if (this.#spentUs >= this.maxUs) break;
+      if (isBlocked || leftUs === 0) this.#tasks.suspend(task.principal);
+      else this.#run(task, Math.min(leftUs, this.#sliceUs));
+      if (this.#isInterrupted) break;
+    }
+    this.#tasks.resumeAll();
+    this.#isIdle = isIdle;
+    if (this.#deferred.size === 0) return;
+    for (const task of this.#deferred) this.add(task);
+    this.#deferred.clear();
+  }
+
+  #run(task: Task, sliceUs: Micros): void {
+    this.#running = task.principal;
+    const result = task.run(sliceUs);
+    this.#running = null;
+    this.charge(task.principal, RUN_US);
+    if (result === 'more') return this.#tasks.rotate(task.principal, task);
+    this.#tasks.delete(task.principal, task);
+    if (result === 'nextTurn') this.#deferred.add(task);
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Divides the processor time of a node. All work whose amount depends on clients runs in a lane, and `TURN` gives each
+ * lane its part of an event-loop turn. So a turn is bounded, and no kind of work can starve another. Raft needs no
+ * lane: its messages, heartbeats and votes are handled in full in every turn.
+ *
+ *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, Raft, apply, notify, reads, longReads
+ */
+import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
+import type { Millis } from '../../raft/contract/types.ts';
+import { IoLane, type IoLaneOptions } from './io-lane.ts';
+import { Lane, type LaneBudget, type Micros } from './lane.ts';
+
+type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'longReads';
+
+/** The budget of one event-loop turn: 37 ms if every lane is full. */
+export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
+  /**
+   * Decodes requests, and encodes large responses of HTTP and etcd. A principal's part covers all small requests that
+   * one connection may have in flight, so that many writes share one log entry. The rest leaves room for a second
+   * principal that arrives in the same turn.
+   */
+  io: { maxUs: 14_750, maxPrincipalUs: 10_650 },
+  /** Removes watches and rechecks their rights. Blocking the loop for longer could delay an election. */
+  background: { maxUs: 4_000 },
+  /** Applies entries. A deletion that takes seconds is spread over many turns, with heartbeats and votes in between. */
+  apply: { maxUs: 4_096 },
+  /** Sends new changes to the watches that are up to date. */
+  notify: { maxUs: 1_600 },
+  /**
+   * Answers reads, and sends history to watches that are behind. A principal's part is 1 MiB of responses. It must be
+   * small, because a slow connection shows its backpressure only after the turn.
+   */
+  reads: { maxUs: 8_192, maxPrincipalUs: 4_096 },
+  /** Continues the one read that keeps the state from changing (reads/long-reads.ts). */
+  longReads: { maxUs: 4_096 },
+};
+
+/** Replaces `TURN.io` while several principals are active, so that one of them cannot delay the others for long. */
+const SHARED_IO: LaneBudget = { maxUs: 3_280, maxPrincipalUs: 1_640 };
+/** Encoding and sending this many bytes of a response takes a microsecond. */
+export const RESPONSE_BYTES_PER_US = 256;
+/** The cost of one step of the state machine (`StateMachine.advance`, `Steps`). */
+export const STEP_US: Micros = 2;
+
+export interface SchedulerOptions {
+  readonly clock: IoLaneOptions['clock'];
+  readonly weights?: CallerWeights | undefined;
+  /** Returns false while the responses that a principal has not read use too much memory. See `memoryFreed`. */
+  readonly hasMemoryFor: (principal: Caller) => boolean;
+  /** Overrides parts of `TURN`. The simulator uses tiny budgets, so that small histories reach every pause. */
+  readonly budgets?: Partial<Record<LaneName, LaneBudget>> | undefined;
+}
+
+export class Scheduler {
+  readonly io: IoLane;
+  readonly background: Lane;
+  readonly apply: Lane;
+  readonly notify: Lane;
+  readonly reads: Lane;
+  readonly longReads: Lane;
+  #hasRenewedReads = false;
+  #now: Millis = 0;
+
+  constructor({ clock, weights, hasMemoryFor, budgets }: SchedulerOptions) {
+    const turn = { ...TURN, ...budgets };
+    this.io = new IoLane({ clock, weights, alone: turn.io, shared: SHARED_IO });
+    this.background = new Lane({ budget: turn.background });
+    this.apply = new Lane({ budget: turn.apply });
+    this.notify = new Lane({ budget: turn.notify });
+    this.reads = new Lane({
+      budget: turn.reads,
+      weights,
+      isBlocked: (principal) => !hasMemoryFor(principal),
+    });
+    this.longReads = new Lane({ budget: turn.longReads, weights });
+  }
+
+  /** The time at which the current turn of `NodeLoop` began. Its tasks use no other clock. */
+  get now(): Millis {
+    return this.#now;
+  }
+
+  /** True if a task of `NodeLoop` could run, so that the loop should run again at once. */
+  get hasWork(): boolean {
+    return this.background.hasWork || this.notify.hasWork || this.reads.hasWork || this.longReads.hasWork;
+  }
+
+  /** Begins a turn of `NodeLoop`, and runs the tasks that do not read the state machine. */
+  beginTurn(now: Millis): void {
+    this.#now = now;
+    this.background.renew();
+    this.apply.renew();
+    this.notify.renew();
+    this.longReads.renew();
+    this.#hasRenewedReads = false;
+    this.background.serve();
+  }
+
+  /** Runs the tasks that read the state machine. Call it only while no entry is partly applied. */
+  serveState(): void {
+    // Renew `reads` here and not in `beginTurn`, so that waiting reads use the budget before new ones do.
+    if (!this.#hasRenewedReads) this.reads.renew();
+    this.#hasRenewedReads = true;
+    this.notify.serve();
+    this.reads.serve();
+  }
+
+  /** Called when clients have read responses, so that tasks that wait for memory are tried again. */
+  memoryFreed(): void {
+    this.reads.wake();
+  }
+
+  /** Drops the tasks of a `NodeLoop` that has stopped. */
+  dropLoopTasks(): void {
+    for (const lane of [this.background, this.notify, this.reads, this.longReads]) lane.clear();
+  }
+}

@@ -1,0 +1,22 @@
+import { Scheduler, type SchedulerOptions, STEP_US } from '../../src/server/scheduling/scheduler.ts';
+import { systemClock } from '../../src/transport/index.ts';
+
+export const hostClock: SchedulerOptions['clock'] = {
+  now: systemClock.now,
+  schedule: systemClock.schedule,
+  endOfTurn: (task) => {
+    const immediate = setImmediate(task);
+    return () => clearImmediate(immediate);
+  },
+};
+
+/** Returns the scheduler of a node whose memory is never full. Only its lane `io` uses the clock. */
+export function newScheduler(options: Partial<SchedulerOptions> = {}): Scheduler {
+  return new Scheduler({ clock: hostClock, hasMemoryFor: () => true, ...options });
+}
+
+/** Returns budgets with which the state machine executes this many steps in a turn. */
+export function stepBudgets(stepsPerTurn: number): SchedulerOptions['budgets'] {
+  const budget = { maxUs: stepsPerTurn * STEP_US };
+  return { apply: budget, longReads: budget };
+}
