@@ -1,5 +1,4 @@
 import type { MembershipAt } from './contract/membership.ts';
-import { noticeAbsence } from './elections/absence.ts';
 import { takeApply, onApplyFetched } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
 import type { Core } from './state/core.ts';
@@ -12,6 +11,7 @@ import type { DurableState, Fetch, Input, Leadership, Output, RaftOptions, Write
 import { advanceCommit, checkQuorum, propose, quorumContact, read } from './replication/leader.ts';
 import { onArriving, onLink } from './elections/link.ts';
 import { RaftLog } from './log/log.ts';
+import { onPaused } from './elections/pause.ts';
 import { Pace } from './state/pace.ts';
 import { votersOf } from './members/quorum.ts';
 import { reconfigure, takeMembers } from './members/reconfigure.ts';
@@ -84,7 +84,7 @@ export class Raft {
   step(input: Input, now: Millis): void {
     const core = this.#core;
     remember(this.#before, core);
-    noticeAbsence(core, now);
+    if (input.type === 'paused') onPaused(core, input.forMs, now);
     watchHandover(core, now);
     if (core.role.kind === 'leader') checkQuorum(core, core.role, now);
     if (core.role.kind === 'leader') abdicateWhenStuck(core, core.role, now);
@@ -109,7 +109,7 @@ export class Raft {
     const apply: readonly Entry[] = takeApply(core, fetches);
     evictTail(core);
     const { outbox: messages, settled, forgetful } = core;
-    core.wakeAt = nextWake(core, now);
+    const wakeAt = nextWake(core, now);
     core.outbox = [];
     core.settled = [];
     core.forgetful = [];
@@ -123,7 +123,7 @@ export class Raft {
       snapshotFrom: takeSnapshotOffer(core),
       members: takeMembers(core),
       leadership: takeLeadership(core),
-      wakeAt: core.wakeAt,
+      wakeAt,
     };
   }
 
@@ -191,6 +191,8 @@ function take(core: Core, input: Input, now: Millis): void {
   switch (input.type) {
     case 'wake':
       return core.role.kind === 'leader' ? undefined : onElectionTimer(core, now);
+    case 'paused':
+      return; // `step` has handled it before it checked the leader's timeouts.
     case 'message':
       return deliver(core, input.message, now);
     case 'persisted':
@@ -302,7 +304,6 @@ function coreFrom(options: RaftOptions, durable: DurableState, restoredThrough: 
     leaderHeardIn: 0,
     leaderSentAt: -Infinity,
     electionDeadline: Infinity,
-    wakeAt: Infinity,
     graceUntil: -Infinity,
     earlyDeadline: null,
     startupPeers: new Set(),

@@ -106,10 +106,10 @@ export const RAFT = [
   {
     name: 'raft-judges-before-it-listens',
     harm: 'A process that was paused handles its timers before it has read the messages that arrived in the meantime.',
-    file: 'src/raft/elections/absence.ts',
-    find: 'if (lateMs < heartbeatMs) return;',
-    replace: 'if (lateMs < electionTimeoutMaxMs * heartbeatMs) return;',
-    finder: { test: 'test/unit/raft/absence.test.ts' },
+    file: 'src/raft/elections/pause.ts',
+    find: 'if (pausedMs < heartbeatMs) return;',
+    replace: 'if (pausedMs < electionTimeoutMaxMs * heartbeatMs) return;',
+    finder: { test: 'test/unit/raft/pause.test.ts' },
   },
   {
     name: 'raft-large-append-deposes',

@@ -27,12 +27,17 @@ import type {
  * 2. Send `messages`. Any of them may be lost.
  * 3. Apply the entries in `apply` in order. Then pass an `applied` input.
  * 4. Read each range in `fetches` from storage, and pass the entries in a `fetched` input.
- * 5. Pass a `wake` input no later than `wakeAt`.
+ * 5. Pass a `wake` input no later than `wakeAt`. If the process was paused, pass a `paused` input before any other.
  *
  * Log indexes are ordered: base (the last compacted index) ≤ applied ≤ committed ≤ last, and durable ≤ last.
  */
 export type Input =
   | { readonly type: 'wake' }
+  /**
+   * Reports that this process runs `forMs` later than it should, so that messages may be waiting unread. The core may
+   * then ignore its timeouts for a short time. Raft's safety never depends on this input.
+   */
+  | { readonly type: 'paused'; readonly forMs: Millis }
   | { readonly type: 'message'; readonly message: Message }
   /** Reports that every write with a sequence number up to and including `through` is durable. */
   | { readonly type: 'persisted'; readonly through: WriteSeq }

@@ -39,12 +39,7 @@ export interface Core {
   /** The send time, on the leader's clock, of the newest message from the leader of `leaderHeardIn`. Replies echo it. */
   leaderSentAt: Millis;
   electionDeadline: Millis;
-  /**
-   * The time by which the caller should call `step` again. A much later call means that this process was paused
-   * (absence.ts). `drain` sets this field to the `wakeAt` that it returns, and `step` sets it to the current time.
-   */
-  wakeAt: Millis;
-  /** Election and quorum timeouts are ignored until this time, because this process was paused (absence.ts). */
+  /** Election and quorum timeouts are ignored until this time, because this process was paused (pause.ts). */
   graceUntil: Millis;
   /**
    * When to try an election ahead of the election timeout, or null. Set when the connection to the leader closes, or

@@ -19,7 +19,6 @@ export function fingerprintOf(core: Core, now: Millis): string {
       core.leaderHeardIn === core.term,
       age(core.leaderSentAt),
       core.electionDeadline - now,
-      age(core.wakeAt),
       age(core.graceUntil),
       core.earlyDeadline === null ? null : core.earlyDeadline - now,
       core.startupPeers === null ? null : [...core.startupPeers].toSorted(),

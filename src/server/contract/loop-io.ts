@@ -49,6 +49,8 @@ export type LoopEvent =
    */
   | { readonly type: 'peerDown'; readonly peer: MemberId; readonly closed: boolean }
   | { readonly type: 'peerMessages'; readonly peer: MemberId; readonly messages: readonly PeerMessage[] }
+  /** The loop runs `forMs` later than it should. Precedes all other events after a pause (node/pause-detector.ts). */
+  | { readonly type: 'paused'; readonly forMs: Millis }
   | { readonly type: 'persisted'; readonly through: WriteSeq }
   | { readonly type: 'fetched'; readonly fetch: number; readonly entries: readonly Entry[] }
   /** The log was compacted up to this index. */

@@ -3,7 +3,7 @@
  * proposes an entry that expires those that are due. At most one entry for leases and one for sessions is in progress,
  * and each has a size limit. So other writes are still served while 20,000 leases expire together.
  *
- *   check ─► nothing due, or the check was late: check again in 50 ms
+ *   check ─► nothing due, or the process was paused: check again in 50 ms
  *         └► propose an entry ─► it is in the log ─► it is applied: check again at once
  *
  * A lease may be renewed before its expiry is applied, so the state machine checks the deadline again. An expiry takes
@@ -52,11 +52,11 @@ export class DeadlineKeeper {
   #term: Term | null = null;
   #lookAt: Millis = 0;
   /**
-   * True if the last check for expired leases ran late and was skipped. After a delay, lease renewals may be waiting
-   * unread in the sockets, and must be read first. The next check always runs, because on some machines every check is
-   * late.
+   * True if the last check for expired leases was skipped, because the process had been paused. Lease renewals may then
+   * be waiting unread in the sockets, and must be read first. The next check always runs, because some machines pause
+   * the process before every check.
    */
-  #listens = false;
+  #hasSkipped = false;
 
   constructor({ machine, view, clock, propose }: DeadlineKeeperParts) {
     this.#machine = machine;
@@ -74,7 +74,7 @@ export class DeadlineKeeper {
   get wakeAt(): Millis {
     if (this.#term === null || !this.#hasDeadlines) return Number.POSITIVE_INFINITY;
     const goesOn = this.#errands.some((errand) => errand.isDone(this.#machine.appliedIndex));
-    return goesOn && !this.#listens ? 0 : this.#lookAt;
+    return goesOn && !this.#hasSkipped ? 0 : this.#lookAt;
   }
 
   get #hasDeadlines(): boolean {
@@ -83,9 +83,9 @@ export class DeadlineKeeper {
 
   /**
    * Proposes the expiry of leases and sessions that are due. Called once per event-loop turn, before proposals go to
-   * the Raft core.
+   * the Raft core. `pausedMs` is how long the process was paused since the last turn.
    */
-  turn(now: Millis): void {
+  turn(now: Millis, pausedMs: Millis): void {
     const term = this.#view.isLeader ? this.#view.term : null;
     if (term !== this.#term) {
       this.#term = term;
@@ -94,20 +94,14 @@ export class DeadlineKeeper {
     }
     if (term === null) return;
     const { appliedIndex, isUnfinished } = this.#machine;
-    if (isUnfinished) {
-      // Postpone the check for expired leases while a large log entry is being applied. Also move the check's due time
-      // (`#lookAt`), so that the check does not count as late afterwards. A late check is skipped in case lease
-      // renewals are still unread, but the node keeps reading its sockets while it applies the entry.
-      this.#lookAt = Math.max(this.#lookAt, now);
-      return;
-    }
-    const lateMs = now - this.#lookAt;
-    const due = lateMs >= 0;
+    // Postpone the check for expired leases while a large log entry is being applied.
+    if (isUnfinished) return;
+    const due = now >= this.#lookAt;
     if (due) {
       this.#lookAt = now + LOOK_EVERY_MS;
-      this.#listens = lateMs >= LOOK_EVERY_MS && !this.#listens;
+      this.#hasSkipped = pausedMs >= LOOK_EVERY_MS && !this.#hasSkipped;
     }
-    if (this.#listens || !this.#hasDeadlines) return;
+    if (this.#hasSkipped || !this.#hasDeadlines) return;
     const timeMs = this.#clock.stamp(now);
     for (const errand of this.#errands) {
       if (errand.isDone(appliedIndex) || (due && errand.isIdle)) errand.run(timeMs, term, this.#propose);

@@ -2,6 +2,7 @@
  * Drives a `NodeLoop`. Events that arrive together are handled in one call of `loop.turn`, which returns the time at
  * which the loop must run next. A timer wakes the loop at that time. Nearly every call postpones that time. To avoid
  * resetting the timer so often, the driver lets it fire early and only then sets it again.
+ * If the loop runs late, the driver first tells it that the process was paused.
  */
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel } from '../../transport/index.ts';
@@ -9,6 +10,7 @@ import type { HostClock } from '../contract/host.ts';
 import type { LoopEvent } from '../contract/loop-io.ts';
 import type { StageClock } from '../metrics/stage-clock.ts';
 import type { NodeLoop } from './node-loop.ts';
+import { PauseDetector } from './pause-detector.ts';
 
 /** The longest delay of the wake-up timer. It needs a limit, because setTimeout accepts only 31 bits. */
 const SLEEP_MS_MAX = 60_000;
@@ -27,6 +29,7 @@ export class EventDriver {
   readonly #loop: NodeLoop;
   readonly #clock: HostClock;
   readonly #effects: DriverEffects;
+  readonly #pauses = new PauseDetector();
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   /**
    * When the wake-up timer will fire; infinite if it is not set. The timer may fire before `#wakeAt`, the time that the
@@ -47,7 +50,7 @@ export class EventDriver {
     if (this.#halted) return;
     const before = this.#effects.stages.enter('step');
     try {
-      this.#loop.step(event, this.#clock.now());
+      this.#loop.step(event, this.#enterLoop());
     } catch (error) {
       return this.#fatal(error);
     }
@@ -66,6 +69,14 @@ export class EventDriver {
     this.#cancelTurn?.();
   }
 
+  /** Returns the time for the next call of the loop, after it has told the loop of any pause up to that time. */
+  #enterLoop(): Millis {
+    const now = this.#clock.now();
+    const forMs = this.#pauses.takePauseMs(now);
+    if (forMs > 0) this.#loop.step({ type: 'paused', forMs }, now);
+    return now;
+  }
+
   #fatal(error: unknown): void {
     this.halt();
     this.#effects.fatal(error);
@@ -82,7 +93,8 @@ export class EventDriver {
     if (this.#halted) return;
     const before = this.#effects.stages.enter('step');
     try {
-      this.#wakeAt = this.#loop.turn(this.#clock.now());
+      this.#wakeAt = this.#loop.turn(this.#enterLoop());
+      this.#pauses.expectTurnAt(this.#wakeAt);
       this.#effects.flush();
       const now = this.#clock.now();
       if (this.#wakeAt <= now) this.#turnSoon();

@@ -67,6 +67,8 @@ export class NodeLoop {
   readonly #tap: LoopTap | undefined;
   readonly #applier: Applier;
   readonly #audience: PeerAudience;
+  /** The sum of the pauses of this process since the last turn. */
+  #pausedMs: Millis = 0;
 
   constructor({ raft, machine, ports, options, now }: NodeLoopParts) {
     this.#raft = raft;
@@ -194,8 +196,11 @@ export class NodeLoop {
 
   /** Accepts one event. Messages that result from it are not sent before the next call of `turn`. */
   step(event: LoopEvent, now: Millis): void {
-    this.#lostTime.called(now);
     switch (event.type) {
+      case 'paused':
+        this.#pausedMs += event.forMs;
+        this.#lostTime.paused(event.forMs, now);
+        return this.#raft.step(event, now);
       case 'clientOpened':
         return this.#clients.opened(event, now);
       case 'clientMessages':
@@ -250,15 +255,16 @@ export class NodeLoop {
    * be called again.
    */
   turn(now: Millis): Millis {
-    this.#lostTime.called(now);
+    const pausedMs = this.#pausedMs;
+    this.#pausedMs = 0;
     this.#raft.step({ type: 'wake' }, now);
     this.#lostTime.turn(now);
     this.#ports.scheduler.beginTurn(now);
     if (this.#applier.isBehind) this.#apply([], now, () => this.#betweenEntries(now));
-    this.#reads.turn(now);
+    this.#reads.turn(now, pausedMs);
     this.#clients.expire(now);
     if (!this.#machine.isUnfinished) this.#keeper.turn(now, this.#clients.watches.told, this.#applier.bytes);
-    this.#deadlines.turn(now);
+    this.#deadlines.turn(now, pausedMs);
     this.#promotions.turn(now);
     this.#stopping.turn(now);
     this.space.turn(now);
@@ -281,7 +287,7 @@ export class NodeLoop {
     this.#reads.turnLong(now, this.#applier);
     this.#stopping.check(now);
     this.#tap?.turned();
-    return this.#lostTime.wantedAt(Math.max(now, this.#nextTurn(coreWakeAt, now)));
+    return Math.max(now, this.#nextTurn(coreWakeAt, now));
   }
 
   /** True if there are open requests or watches, which must be failed if the cluster has no leader for too long. */

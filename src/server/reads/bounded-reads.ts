@@ -14,12 +14,6 @@
 import type { LogIndex, Millis } from '../../raft/contract/types.ts';
 import type { ReadRequest } from '../contract/requests.ts';
 
-/**
- * If the event loop runs at least this late, it postpones refusing reads as too stale. The leader's reply, which could
- * prove that this node's state is recent, may be waiting unread in the socket.
- */
-const LATE_MS: Millis = 10;
-
 export interface BoundedPorts {
   answer(request: ReadRequest, ageMs: Millis): void;
   tooStale(request: ReadRequest, ageMs: Millis | null): void;
@@ -48,13 +42,8 @@ export class BoundedReads {
   /** Read indexes from the leader that are not applied yet. At most two are kept: the oldest and the newest. */
   #ahead: readonly Proof[] = [];
   #waiting: Waiting[] = [];
-  /** When the first of the waiting reads arrived; meaningless if there are none. */
-  #waitingSince: Millis = 0;
-  /**
-   * True if `turn` has just postponed refusing stale reads. It does so when the event loop runs late, because a reply
-   * from the leader may be waiting unread in the socket. This flag prevents two postponements in a row.
-   */
-  #listens = false;
+  /** True if the last call of `turn` postponed refusing stale reads. This prevents two postponements in a row. */
+  #hasPostponed = false;
   /** When the last read index request was sent; -Infinity if no answer to that request can be expected. */
   #askedAt = Number.NEGATIVE_INFINITY;
   #wantsProof = false;
@@ -77,7 +66,6 @@ export class BoundedReads {
     if (now - this.#askedAt > boundMs / 2) this.#wantsProof = true;
     const ageMs = this.#ageMs(now);
     if (ageMs !== null && ageMs <= boundMs) return this.#ports.answer(request, ageMs);
-    if (this.#waiting.length === 0) this.#waitingSince = now;
     this.#waiting.push({ request, boundMs, until: Math.min(now + boundMs, request.deadline) });
   }
 
@@ -110,15 +98,13 @@ export class BoundedReads {
   }
 
   /**
-   * Refuses the reads that cannot be answered in time. If the event loop ran late, the refusal is postponed to the next
-   * call, because the leader's answer may be waiting unread in the socket.
+   * Refuses the reads that cannot be answered in time. If the process was paused since the last call, the refusal is
+   * postponed to the next call, because the leader's answer may be waiting unread in the socket.
    */
-  turn(now: Millis): void {
-    const { wakeAt } = this;
-    if (now < wakeAt) return;
-    const wasHope = wakeAt >= this.#waitingSince;
-    this.#listens = wasHope && now - wakeAt >= LATE_MS && !this.#listens;
-    if (!this.#listens) this.#look(now);
+  turn(now: Millis, pausedMs: Millis): void {
+    const isDue = now >= this.wakeAt;
+    this.#hasPostponed = isDue && pausedMs > 0 && !this.#hasPostponed;
+    if (isDue && !this.#hasPostponed) this.#look(now);
   }
 
   #look(now: Millis): void {

@@ -147,10 +147,10 @@ export class ReadPath {
 
   /**
    * Serves waiting bounded reads. Call this before request deadlines are checked, so that such a read fails as too stale
-   * and not with a general timeout.
+   * and not with a general timeout. `pausedMs` is how long the process was paused since the last turn.
    */
-  turn(now: Millis): void {
-    this.#bounded.turn(now);
+  turn(now: Millis, pausedMs: Millis): void {
+    this.#bounded.turn(now, pausedMs);
   }
 
   /** Continues long reads. Called at the end of each event-loop turn, after all other work. */

@@ -14,6 +14,7 @@ import {
   type Settled,
   type Write,
 } from '../../../src/raft/index.ts';
+import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
 import type { Observation } from '../../../src/sim/laws/model/law.ts';
 import type { Disk, Snapshot } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';
@@ -42,6 +43,7 @@ export class SimulatedNode {
   readonly #world: World;
   readonly #options: RaftOptions;
   #raft: Raft | null = null;
+  readonly #pauses = new PauseDetector();
   #incarnation = 0;
   #writing: Write[] = [];
   #appliedThrough = 0;
@@ -145,9 +147,16 @@ export class SimulatedNode {
 
   step(input: Input): void {
     this.#whenAwake(() => {
-      this.#raft?.step(input, this.#world.time.now);
+      this.#stepNow(input);
       this.#drainSoon(this.#world.random.chance(75) ? 0 : this.#world.random.between(1, 4));
     });
+  }
+
+  #stepNow(input: Input): void {
+    const { now } = this.#world.time;
+    const forMs = this.#pauses.takePauseMs(now);
+    if (forMs > 0) this.#raft?.step({ type: 'paused', forMs }, now);
+    this.#raft?.step(input, now);
   }
 
   #whenAwake(run: () => void): void {
@@ -180,6 +189,7 @@ export class SimulatedNode {
     if (this.#raft === null) return;
     const { laws } = this.#world;
     const output = this.#raft.drain(this.#world.time.now);
+    this.#pauses.expectTurnAt(output.wakeAt);
     this.#persist(output);
     if (output.leadership !== null) this.#announce(output.leadership);
     laws.committedMax = Math.max(laws.committedMax, this.#raft.status().committed);
@@ -278,7 +288,7 @@ export class SimulatedNode {
     this.#later(Math.max(0, at - time.now), () => {
       if (this.#wakeAt !== at || this.#raft === null) return;
       this.#wakeAt = Infinity;
-      this.#raft.step({ type: 'wake' }, time.now);
+      this.#stepNow({ type: 'wake' });
       this.#drain();
       check(this.#wakeAt > time.now, `${this.id} wants to be woken at once, again`);
     });

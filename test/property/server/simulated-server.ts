@@ -7,6 +7,7 @@ import { CORE_LIMITS } from '../../../src/server/contract/core-tuning.ts';
 import type { ConnectionId, LoopEvent, LoopPorts } from '../../../src/server/contract/loop-io.ts';
 import { Meters } from '../../../src/server/metrics/meters.ts';
 import { NodeLoop } from '../../../src/server/node/node-loop.ts';
+import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
 import type { ServerMessage } from '../../../src/wire/messages/client-protocol.ts';
 import { DEFAULT_LIMITS } from '../../../src/wire/defaults.ts';
 import { peekClusterTime } from '../../../src/wire/log/envelope.ts';
@@ -40,6 +41,7 @@ const LIMITS = { ...DEFAULT_LIMITS, requestBytesMax: 200, inFlightPerConnectionM
 interface Running {
   readonly loop: NodeLoop;
   readonly machine: StateMachine;
+  readonly pauses: PauseDetector;
 }
 
 /** A process that runs the node's loop. Its memory is lost when it ends. */
@@ -95,7 +97,7 @@ export class SimulatedServer {
       options: this.#options(),
       now,
     });
-    this.#running = { loop, machine };
+    this.#running = { loop, machine, pauses: new PauseDetector() };
     this.#turnSoon(0);
   }
 
@@ -132,8 +134,15 @@ export class SimulatedServer {
       return;
     }
     this.#turnsAtOnce = 0;
+    this.#reportPause();
     this.#running.loop.step(event, this.#world.time.now);
     this.#turnSoon(this.#world.random.chance(80) ? 0 : this.#world.random.between(1, 3));
+  }
+
+  #reportPause(): void {
+    const { now } = this.#world.time;
+    const forMs = this.#running?.pauses.takePauseMs(now) ?? 0;
+    if (forMs > 0) this.#running?.loop.step({ type: 'paused', forMs }, now);
   }
 
   #later(delayMs: number, run: () => void): void {
@@ -158,7 +167,9 @@ export class SimulatedServer {
   #turn(): void {
     const { now } = this.#world.time;
     const before = this.#running?.loop.applied.index;
+    this.#reportPause();
     const wakeAt = this.#running?.loop.turn(now) ?? Infinity;
+    this.#running?.pauses.expectTurnAt(wakeAt);
     if (this.#running?.loop.applied.index !== before) this.#turnsAtOnce = 0;
     this.#flush();
     if (this.#running === null) return;

@@ -14,6 +14,7 @@ import {
   type RaftOptions,
   type Write,
 } from '../../../src/raft/index.ts';
+import { PauseDetector } from '../../../src/server/node/pause-detector.ts';
 import { Disk } from '../../property/raft/disk.ts';
 import { nodeId } from '../../property/raft/ids.ts';
 
@@ -34,6 +35,7 @@ export class BenchNode {
   readonly #bench: Bench;
   readonly #options: Partial<RaftOptions>;
   #raft: Raft | null = null;
+  readonly #pauses = new PauseDetector();
   #writes: Write[] = [];
   /** Inputs that arrived while the process was paused; null while it runs. */
   #held: Input[] | null = null;
@@ -114,6 +116,8 @@ export class BenchNode {
       return;
     }
     if (this.#raft === null) return;
+    const forMs = this.#pauses.takePauseMs(this.#bench.now);
+    if (forMs > 0) this.#raft.step({ type: 'paused', forMs }, this.#bench.now);
     for (const input of inputs) this.#raft.step(input, this.#bench.now);
     this.#drain();
   }
@@ -155,6 +159,7 @@ export class BenchNode {
   #drain(): void {
     const output = this.raft.drain(this.#bench.now);
     this.wakeAt = output.wakeAt;
+    this.#pauses.expectTurnAt(output.wakeAt);
     if (output.leadership !== null) this.#tell(describeLeadership(nodeId(this.name), output.leadership));
     for (const settled of output.settled) this.#tell(describeSettled(settled));
     for (const peer of output.forgetful) this.#tell(`finds that ${peer} has forgotten what it held`);

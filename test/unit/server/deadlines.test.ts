@@ -69,6 +69,13 @@ class Node {
     this.settle();
   }
 
+  /** Pauses the process, and reports that as the event driver does. Its timer then runs before its sockets are read. */
+  pause(forMs: number): void {
+    this.now += forMs;
+    this.bench.loop.step({ type: 'paused', forMs: this.now - this.wakeAt }, this.now);
+    this.settle();
+  }
+
   /** Returns the number of such operations since the last call. */
   took(type: Operation['type']): number {
     const fresh = this.proposed.slice(this.#seen);
@@ -141,16 +148,11 @@ describe('a lease on a leader', () => {
     const node = new Node();
     node.grant(500);
     node.pass(200);
-    node.now += 400;
-    // The expired timer of the node runs first, and then its sockets.
-    node.settle();
+    node.pause(400);
     const renewal = node.ask({ type: 'leaseRenew', ids: [FIRST_LEASE] });
     node.pass(60);
     expect(node.answerTo(renewal)).toMatchObject({ reply: { ttlsMs: [500] } });
-    for (let held = 0; held < 3; held += 1) {
-      node.now += 400;
-      node.settle();
-    }
+    for (let held = 0; held < 3; held += 1) node.pause(400);
     expect(node.took('leaseExpire')).toBe(1);
   });
 
@@ -159,9 +161,8 @@ describe('a lease on a leader', () => {
     node.grant(500);
     node.grant(600, 2n);
     node.pass(490);
-    while (node.bench.writes.length === 0) node.bench.loop.turn((node.now += 10));
-    node.now += 400;
-    node.settle();
+    while (node.bench.writes.length === 0) node.wakeAt = node.bench.loop.turn((node.now += 10));
+    node.pause(400);
     expect(node.took('leaseExpire')).toBe(1);
     const renewal = node.ask({ type: 'leaseRenew', ids: [2n] });
     node.pass(60);
@@ -173,8 +174,7 @@ describe('a lease on a leader', () => {
     node.grant(1_000);
     node.attach('k');
     node.pass(100);
-    node.now += 20_000;
-    node.settle();
+    node.pause(20_000);
     expect(node.has('k')).toBe(true);
     node.pass(800);
     expect(node.has('k')).toBe(true);

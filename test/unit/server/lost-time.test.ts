@@ -30,15 +30,3 @@ test('while a leader hears from no quorum, cluster time advances by at most one 
   expect(lastStamp(bench) - before).toBeLessThanOrEqual(600 + 30);
   expect(lastStamp(bench) - before).toBeGreaterThanOrEqual(600 + 20);
 });
-
-test('cluster time does not advance while the process is paused between receiving and handling a request', () => {
-  const bench = new Bench(['n1']);
-  bench.settle(600);
-  bench.say(increment(1), 600);
-  bench.settle(600);
-  const before = bench.machine.clusterTimeMs;
-  bench.say(increment(2, 60_000), 610);
-  bench.settle(20_610);
-  expect(bench.machine.revision).toBe(3);
-  expect(bench.machine.clusterTimeMs - before).toBeLessThanOrEqual(10);
-});

@@ -135,6 +135,7 @@ describe('a node that was paused between receiving a message and its turn', () =
     bench.follow(10);
     for (let now = 50; now < 1_000; now += HEARTBEAT_MS) bench.hearRaft(heartbeat(now, 1), now);
     bench.hear({ type: 'raft', message: heartbeat(1_000, 1) }, 1_000);
+    bench.loop.step({ type: 'paused', forMs: 580 }, 1_580);
     bench.settle(1_580);
     expect(bench.loop.view.leader).toBe(N2);
   });
@@ -154,6 +155,7 @@ describe('a node that was paused between receiving a message and its turn', () =
       sentAt: 980,
     } as const;
     bench.hear({ type: 'raft', message: answer }, 1_000);
+    bench.loop.step({ type: 'paused', forMs: 590 }, 1_590);
     bench.settle(1_590);
     expect(bench.loop.view.isLeader).toBe(true);
   });

@@ -90,6 +90,7 @@ describe('a read with bounded staleness on a follower', () => {
     bench.follow(10);
     bench.say(bounded(1, 1_000), 10);
     const late = bench.settle(10) + 90;
+    bench.loop.step({ type: 'paused', forMs: 90 }, late);
     expect(bench.settle(late)).toBe(late);
     bench.hear({ type: 'readIndexReply', batch: 1, index: 0 }, late);
     bench.settle(late);

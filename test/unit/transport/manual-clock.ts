@@ -39,6 +39,11 @@ export class ManualClock implements Clock {
     this.#nowMs = untilMs;
   }
 
+  /** Moves the time without running any task, as in a pause after which a socket is read first. */
+  skip(byMs: number): void {
+    this.#nowMs += byMs;
+  }
+
   /** Simulates a pause of the process: everything that has become due runs once and late. */
   jump(byMs: number): void {
     this.#nowMs += byMs;
