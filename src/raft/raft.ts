@@ -1,6 +1,7 @@
 import type { MembershipAt } from './contract/membership.ts';
 import { takeApply, onApplyFetched } from './replication/apply.ts';
 import { invariant, unreachable } from './contract/assert.ts';
+import { startElectionTimer } from './elections/campaign-timer.ts';
 import type { Core } from './state/core.ts';
 import { deliver } from './dispatch.ts';
 import { onElectionTimer, onVoteDurable, sendElectionMessages } from './elections/election.ts';
@@ -13,14 +14,13 @@ import { onArriving, onLink } from './elections/link.ts';
 import { RaftLog } from './log/log.ts';
 import { onPaused } from './elections/pause.ts';
 import { Pace } from './state/pace.ts';
-import { votersOf } from './members/quorum.ts';
 import { reconfigure, takeMembers } from './members/reconfigure.ts';
 import { onPeerFetched, Replication, voidCompactedOrders } from './replication/replication.ts';
 import { onPullFetched, orderPulled } from './elections/serve-pull.ts';
 import { Silences } from './state/silences.ts';
 import { checkState } from './laws/state-laws.ts';
 import { type RaftStatus, statusOf, uncommittedBytes } from './status.ts';
-import { nextWake, restartElectionTimer } from './elections/timing.ts';
+import { nextWake } from './elections/timing.ts';
 import {
   abdicateWhenStuck,
   offerLeadership,
@@ -73,10 +73,7 @@ export class Raft {
     checkOptions(options);
     checkDurable(durable, restoredThrough);
     const core = coreFrom(options, durable, restoredThrough, now);
-    restartElectionTimer(core, now);
-    // The only voter of a cluster starts its election at once, without waiting for a timeout.
-    const voters = votersOf(core.log.membership);
-    if (voters.length === 1 && voters[0] === core.id) core.electionDeadline = now;
+    startElectionTimer(core, now);
     return new Raft(core);
   }
 
@@ -303,10 +300,8 @@ function coreFrom(options: RaftOptions, durable: DurableState, restoredThrough: 
     leaderHeardAt: -Infinity,
     leaderHeardIn: 0,
     leaderSentAt: -Infinity,
-    electionDeadline: Infinity,
+    campaign: { reason: 'timeout', at: Infinity },
     graceUntil: -Infinity,
-    earlyDeadline: null,
-    startupPeers: new Set(),
     roundsAlone: 0,
     gaveWayIn: null,
     linksDown: new Set(),

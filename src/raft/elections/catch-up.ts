@@ -4,7 +4,7 @@ import type { Entry } from '../contract/entry.ts';
 import type { PullReply } from '../contract/message.ts';
 import { tally } from '../members/quorum.ts';
 import { storeEntries } from '../state/store-entries.ts';
-import { restartElectionTimer } from './timing.ts';
+import { restartElectionTimer } from './campaign-timer.ts';
 import { becomeFollower, becomePreCandidate } from './transitions.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 

@@ -1,8 +1,13 @@
+import {
+  postponeEarlyCampaign,
+  restartElectionTimer,
+  takeCampaign,
+  yieldCampaign,
+} from './campaign-timer.ts';
 import { catchUpIfAlone } from './catch-up.ts';
-import type { Candidate, Core } from '../state/core.ts';
+import type { Campaign, Candidate, Core } from '../state/core.ts';
 import type { PreVote, PreVoteReply, TimeoutNow, Vote, VoteReply } from '../contract/message.ts';
 import { isVoter, tally, votersOf } from '../members/quorum.ts';
-import { EARLY_ELECTION_HEARTBEATS, restartElectionTimer, scheduleEarlyElection } from './timing.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './transitions.ts';
 import type { MemberId, Millis, Position } from '../contract/types.ts';
 
@@ -13,37 +18,36 @@ import type { MemberId, Millis, Position } from '../contract/types.ts';
  */
 const LATE_ELECTION_TIMEOUTS = 3;
 
-/** Starts a pre-vote if an election deadline has passed. Called on each `wake` unless this node leads. */
+/** Starts a pre-vote if a campaign is due (campaign-timer.ts). Called on each `wake` unless this node leads. */
 export function onElectionTimer(core: Core, now: Millis): void {
-  const isEarlyDue = core.earlyDeadline !== null && now >= core.earlyDeadline;
-  if (!isEarlyDue && now < Math.max(core.electionDeadline, core.graceUntil)) return;
-  core.earlyDeadline = null;
+  if (now < core.campaign.at) return;
   if (core.role.kind === 'candidate') learnFromSilence(core, core.role, now);
-  // A node that has just started tries an election as soon as it is connected to a quorum, before its election timeout.
-  // Do not restart the election timer for that early attempt: if the peers are not ready to vote yet, the regular
-  // attempt should still happen on time.
-  const isStartupAttempt = core.startupPeers !== null && now < core.electionDeadline;
-  core.startupPeers = null;
-  if (!isStartupAttempt) restartElectionTimer(core, now);
+  const reason = takeCampaign(core, now);
   const { explain } = core.options;
   const { term, leader: peer } = core;
   const obstacle = obstacleToCampaign(core, now) ?? unwrittenVote(core);
   if (obstacle !== null) return explain?.({ about: 'election', term, peer }, `no election: ${obstacle}`);
-  explain?.(
-    { about: 'election', term, peer },
-    `pre-vote begins: ${reasonToCampaign(core, isEarlyDue, isStartupAttempt, now)}`,
-  );
-  if (!isStartupAttempt) core.roundsAlone += 1;
+  explain?.({ about: 'election', term, peer }, `pre-vote begins: ${describeReason(core, reason, now)}`);
+  if (reason !== 'startup') core.roundsAlone += 1;
   becomePreCandidate(core, now);
   countPreVotes(core, now);
 }
 
-function reasonToCampaign(core: Core, isEarlyDue: boolean, isStartupAttempt: boolean, now: Millis): string {
-  if (isStartupAttempt) return 'a majority is connected, and no leader was heard since the start';
-  if (core.leader === null) return `there is no leader, attempt ${core.roundsAlone + 1}`;
+function describeReason(core: Core, reason: Campaign['reason'], now: Millis): string {
   const silentMs = now - core.leaderHeardAt;
-  if (isEarlyDue) return `the connection to the leader, last heard ${silentMs} ms ago, is closed`;
-  return `the leader was last heard ${silentMs} ms ago`;
+  switch (reason) {
+    case 'startup':
+      return 'a majority is connected, and no leader was heard since the start';
+    case 'disconnected':
+      return `the connection to the leader, last heard ${silentMs} ms ago, is closed`;
+    case 'yielded':
+      return 'this node let others go first, and none has become the leader';
+    case 'firstTimeout':
+    case 'timeout':
+      return core.leader === null
+        ? `there is no leader, attempt ${core.roundsAlone + 1}`
+        : `the leader was last heard ${silentMs} ms ago`;
+  }
 }
 
 /**
@@ -118,7 +122,7 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
     { about: 'election', term, peer },
     granted ? 'pre-vote granted' : `pre-vote refused: ${refusal}`,
   );
-  if (granted && core.earlyDeadline !== null) scheduleEarlyElection(core, EARLY_ELECTION_HEARTBEATS, now);
+  if (granted) postponeEarlyCampaign(core, now);
   core.outbox.push({
     type: 'preVoteReply',
     from: core.id,
@@ -136,7 +140,7 @@ export function onPreVote(core: Core, message: PreVote, now: Millis): void {
   core.gaveWayIn = core.term;
   // Wait one extra election timeout. The other candidate needs one round trip for its pre-vote and another for the
   // votes, which together may take longer than a normal timeout.
-  restartElectionTimer(core, now + core.options.electionTimeoutMaxMs);
+  yieldCampaign(core, now);
 }
 
 /**
@@ -184,9 +188,7 @@ export function onVote(core: Core, message: Vote, now: Millis): void {
   if (refusal !== null) return refuseVote(core, peer);
   const follower = role.kind === 'follower' ? role : becomeFollower(core, core.term, null, now);
   core.votedFor = message.from;
-  core.startupPeers = null;
   follower.voteOwedTo = message.from;
-  core.earlyDeadline = null;
   restartElectionTimer(core, now);
 }
 
@@ -239,12 +241,13 @@ export function onTimeoutNow(core: Core, message: TimeoutNow, now: Millis): void
 export function onVoteDurable(core: Core, now: Millis): void {
   const { role } = core;
   if (role.kind === 'follower' && role.voteOwedTo !== null && voteIsDurable(core, role.voteOwedTo)) {
-    return restartElectionTimer(core, now);
+    // The winner may have been heard and lost again while the vote was being written. Keep the early campaign then.
+    if (core.campaign.reason !== 'disconnected') restartElectionTimer(core, now);
+    return;
   }
   if (role.kind !== 'candidate' || !voteIsDurable(core, core.id) || role.votes.has(core.id)) return;
   role.voteDurableAt = now;
-  restartElectionTimer(core, now);
-  core.electionDeadline += role.preVoteMs;
+  restartElectionTimer(core, now, role.preVoteMs);
   role.votes.set(core.id, true);
   countVotes(core, role, now);
 }

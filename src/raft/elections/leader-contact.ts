@@ -1,5 +1,5 @@
 import type { Core, Follower } from '../state/core.ts';
-import { EARLY_ELECTION_HEARTBEATS, restartElectionTimer, scheduleEarlyElection } from './timing.ts';
+import { campaignEarly, EARLY_CAMPAIGN_HEARTBEATS, restartElectionTimer } from './campaign-timer.ts';
 import { becomeFollower } from './transitions.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
@@ -19,12 +19,10 @@ export function hearLeader(core: Core, leader: MemberId, now: Millis): Follower 
   else core.leaderSentAt = -Infinity;
   core.leaderHeardAt = now;
   core.leaderHeardIn = core.term;
-  core.startupPeers = null;
   core.roundsAlone = 0;
   restartElectionTimer(core, now);
   // If the connection to the leader is closed, schedule an early election after only a few missed heartbeats. Otherwise
   // the normal election timeout applies.
-  if (core.linksDown.has(leader)) scheduleEarlyElection(core, EARLY_ELECTION_HEARTBEATS, now);
-  else core.earlyDeadline = null;
+  if (core.linksDown.has(leader)) campaignEarly(core, 'disconnected', EARLY_CAMPAIGN_HEARTBEATS, now);
   return follower;
 }

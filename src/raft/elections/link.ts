@@ -1,7 +1,6 @@
 import type { Core } from '../state/core.ts';
 import { hearLeader } from './leader-contact.ts';
-import { isQuorum, votersOf } from '../members/quorum.ts';
-import { EARLY_ELECTION_HEARTBEATS, scheduleEarlyElection } from './timing.ts';
+import { campaignEarly, noteStartupPeer } from './campaign-timer.ts';
 import type { MemberId, Millis } from '../contract/types.ts';
 
 /**
@@ -18,7 +17,7 @@ import type { MemberId, Millis } from '../contract/types.ts';
 export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): void {
   if (up) {
     core.linksDown.delete(peer);
-    if (core.startupPeers !== null) noteStartupPeer(core, core.startupPeers, peer, now);
+    noteStartupPeer(core, peer, now);
     if (core.role.kind !== 'leader') return;
     const progress = core.role.peers.get(peer);
     // Search for the point where the logs match, starting after the peer's `match` index but never within the compacted
@@ -29,19 +28,7 @@ export function onLink(core: Core, peer: MemberId, up: boolean, now: Millis): vo
   }
   if (core.linksDown.has(peer)) return;
   core.linksDown.add(peer);
-  if (core.role.kind === 'follower' && core.leader === peer) scheduleEarlyElection(core, 0, now);
-}
-
-/**
- * Records a peer that connected after startup, and schedules an early election once a quorum is connected. The voters'
- * attempts are one heartbeat interval apart, so that they do not split the votes.
- */
-function noteStartupPeer(core: Core, connected: Set<MemberId>, peer: MemberId, now: Millis): void {
-  const { membership } = core.log;
-  connected.add(peer);
-  const turn = votersOf(membership).indexOf(core.id);
-  const areEnough = isQuorum(membership, (id) => id === core.id || connected.has(id));
-  if (turn >= 0 && areEnough) scheduleEarlyElection(core, EARLY_ELECTION_HEARTBEATS + turn, now);
+  if (core.role.kind === 'follower' && core.leader === peer) campaignEarly(core, 'disconnected', 0, now);
 }
 
 /**

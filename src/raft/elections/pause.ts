@@ -1,3 +1,4 @@
+import { postponeTimeout } from './campaign-timer.ts';
 import type { Core } from '../state/core.ts';
 import type { Millis } from '../contract/types.ts';
 
@@ -28,6 +29,7 @@ export function onPaused(core: Core, pausedMs: Millis, now: Millis): void {
   const heardSince = core.leaderHeardAt > core.graceUntil - graceMs;
   if (!heardSince && now - core.graceUntil < electionTimeoutMaxMs) return;
   core.graceUntil = now + graceMs;
+  postponeTimeout(core, core.graceUntil);
   core.options.explain?.(
     { about: 'election', term: core.term },
     `this process was held up for ${pausedMs} ms: it ignores election timeouts for ${graceMs} ms`,

@@ -1,7 +1,8 @@
+import { yieldCampaign } from './campaign-timer.ts';
 import type { Core, Leader } from '../state/core.ts';
 import { hasLeft } from '../members/reconfigure.ts';
 import { stuckAt } from './timing.ts';
-import { stepDownQuietly } from './transitions.ts';
+import { becomeFollower } from './transitions.ts';
 import type { MemberId, Millis, Ref } from '../contract/types.ts';
 
 /**
@@ -122,7 +123,10 @@ function abdicate(core: Core, leader: Leader, now: Millis, reason: string): void
   if (core.handover !== null) return;
   core.options.explain?.({ about: 'election', term: core.term }, `this node gives up leadership: ${reason}`);
   const successor = leader.abdicating ? null : bestSuccessor(core, leader, now);
-  if (successor === null) return stepDownQuietly(core, now);
+  if (successor === null) {
+    becomeFollower(core, core.term, null, now);
+    return yieldCampaign(core, now);
+  }
   leader.abdicating = true;
   begin(core, successor, [], now);
 }

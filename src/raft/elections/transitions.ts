@@ -4,7 +4,7 @@ import type { Candidate, Core, Follower, Leader, PreCandidate } from '../state/c
 import { Progress } from '../state/progress.ts';
 import { membersOf } from '../members/quorum.ts';
 import { ReadBarriers } from '../state/reads.ts';
-import { restartElectionTimer } from './timing.ts';
+import { cancelEarlyCampaign, restartElectionTimer } from './campaign-timer.ts';
 import type { MemberId, Millis, Term } from '../contract/types.ts';
 
 /**
@@ -42,7 +42,7 @@ export function becomeFollower(core: Core, term: Term, leader: MemberId | null, 
   if (term > core.term) core.votedFor = null;
   core.term = term;
   core.leader = leader;
-  core.earlyDeadline = null;
+  cancelEarlyCampaign(core);
   if (core.role.kind === 'leader') leaveLeadership(core, core.role, now);
   const follower = newFollower(now);
   core.role = follower;
@@ -56,7 +56,6 @@ export function becomeFollower(core: Core, term: Term, leader: MemberId | null, 
 export function becomePreCandidate(core: Core, now: Millis): PreCandidate {
   invariant(core.role.kind !== 'leader', 'a leader does not campaign');
   core.leader = null;
-  core.earlyDeadline = null;
   const role: PreCandidate = {
     kind: 'preCandidate',
     since: core.role.kind === 'preCandidate' ? core.role.since : now,
@@ -85,7 +84,6 @@ export function becomeCandidate(
   if (reason === 'transfer') core.handoverTerm = core.term;
   core.votedFor = core.id;
   core.leader = null;
-  core.earlyDeadline = null;
   restartElectionTimer(core, now);
   const role: Candidate = {
     kind: 'candidate',
@@ -155,10 +153,4 @@ function leaveLeadership(core: Core, leader: Leader, now: Millis): void {
   for (const ref of leader.reads.abandon())
     core.settled.push({ type: 'unreadable', ref, leader: core.leader });
   restartElectionTimer(core, now);
-}
-
-/** Steps down and delays this node's next election by one election timeout, so that another node can win. */
-export function stepDownQuietly(core: Core, now: Millis): void {
-  becomeFollower(core, core.term, null, now);
-  restartElectionTimer(core, now + core.options.electionTimeoutMaxMs);
 }

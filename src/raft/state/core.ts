@@ -38,19 +38,10 @@ export interface Core {
   leaderHeardIn: Term;
   /** The send time, on the leader's clock, of the newest message from the leader of `leaderHeardIn`. Replies echo it. */
   leaderSentAt: Millis;
-  electionDeadline: Millis;
+  /** When this node next asks for pre-votes unless it leads, and why. */
+  campaign: Campaign;
   /** Election and quorum timeouts are ignored until this time, because this process was paused (pause.ts). */
   graceUntil: Millis;
-  /**
-   * When to try an election ahead of the election timeout, or null. Set when the connection to the leader closes, or
-   * when a starting node becomes connected to a quorum.
-   */
-  earlyDeadline: Millis | null;
-  /**
-   * The peers that have connected since startup. Once they form a quorum, this node schedules an early election. Null
-   * after this node has heard from a leader, voted or tried an election.
-   */
-  startupPeers: Set<MemberId> | null;
   /** Pre-vote rounds that this node has started since it last heard a leader. */
   roundsAlone: number;
   /** The last term in which this node abandoned its pre-vote in favour of another node (election.ts). */
@@ -72,6 +63,21 @@ export interface Core {
   announcedMembers: MembersInForce | null;
   /** Number of received messages that were dropped because they violate the protocol. */
   malformed: number;
+}
+
+/** The time and the reason of a node's next campaign. `elections/campaign-timer.ts` has a table of the reasons. */
+export type Campaign = ElectionTimeout | EarlyCampaign;
+
+export type ElectionTimeout =
+  | { readonly reason: 'timeout' | 'yielded'; at: Millis }
+  /** `connected` holds the peers that have connected since startup. */
+  | { readonly reason: 'firstTimeout'; at: Millis; readonly connected: Set<MemberId> };
+
+export interface EarlyCampaign {
+  readonly reason: 'startup' | 'disconnected';
+  readonly at: Millis;
+  /** The election timeout that applies again if this campaign is cancelled. */
+  readonly timeout: ElectionTimeout;
 }
 
 export type RoleState = Follower | PreCandidate | Candidate | Leader;

@@ -1,5 +1,5 @@
 import { unreachable } from '../contract/assert.ts';
-import type { Candidate, Core, Leader, RoleState } from './core.ts';
+import type { Campaign, Candidate, Core, Leader, RoleState } from './core.ts';
 import type { Millis } from '../contract/types.ts';
 
 /**
@@ -18,10 +18,8 @@ export function fingerprintOf(core: Core, now: Millis): string {
       age(core.leaderHeardAt),
       core.leaderHeardIn === core.term,
       age(core.leaderSentAt),
-      core.electionDeadline - now,
+      insideOfCampaign(core.campaign, now),
       age(core.graceUntil),
-      core.earlyDeadline === null ? null : core.earlyDeadline - now,
-      core.startupPeers === null ? null : [...core.startupPeers].toSorted(),
     ],
     [
       Math.min(core.roundsAlone, 2),
@@ -41,6 +39,13 @@ type Age = (at: Millis) => Millis;
 function agesAt(core: Core, now: Millis): Age {
   const longest = 4 * core.options.electionTimeoutMaxMs;
   return (at) => Math.min(now - at, longest);
+}
+
+function insideOfCampaign(campaign: Campaign, now: Millis): unknown {
+  const inMs = campaign.at - now;
+  if ('timeout' in campaign) return [campaign.reason, inMs, insideOfCampaign(campaign.timeout, now)];
+  // The reasons `timeout` and `yielded` differ only in their explanation.
+  return campaign.reason === 'firstTimeout' ? [inMs, [...campaign.connected].toSorted()] : inMs;
 }
 
 function insideOf(role: RoleState, age: Age): unknown {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Message } from '../../../src/raft/index.ts';
+import { nodeId } from '../../property/raft/ids.ts';
 import { Cluster } from './cluster.ts';
 
 test('after the link to the leader has closed, an election starts within a heartbeat instead of a timeout', () => {
@@ -82,6 +83,30 @@ test('a follower whose link to the leader is reported closed starts a pre-vote o
       733 C → B term 2: pre-vote request, log ends at 1@1
       733 B → C term 1: pre-vote refused"
   `);
+});
+
+test('a vote that becomes durable after the link to its winner has closed does not delay the next election', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.stallDisk('B');
+  cluster.run(350);
+  expect(cluster.status('B').leader).toBe('A');
+  cluster.crash('A');
+  cluster.linkDown('B', 'A');
+  cluster.resumeDisk('B');
+  cluster.run(50);
+  expect(cluster.told(/ B starts a pre-vote/u)).toBe('  366 B starts a pre-vote for term 2');
+});
+
+test('a higher term cancels an early campaign, and the election timeout applies as before', () => {
+  const cluster = new Cluster('ABC').start();
+  cluster.run(350);
+  cluster.crash('A', 'C');
+  const timeoutAt = cluster.wakeAt('B');
+  cluster.linkDown('B', 'A');
+  expect(cluster.wakeAt('B')).toBe(366);
+  cluster.deliver({ type: 'voteReply', from: nodeId('C'), to: nodeId('B'), term: 2, granted: false });
+  cluster.settle();
+  expect(cluster.wakeAt('B')).toBe(timeoutAt);
 });
 
 test('a starting cluster has a leader soon after its nodes have connected, not after an election timeout', () => {
