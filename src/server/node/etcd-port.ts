@@ -11,6 +11,7 @@ import type { HostClock, NodeHost } from '../contract/host.ts';
 import type { SenderOfCall } from '../contract/listening.ts';
 import type { HttpNode } from '../http/http-node.ts';
 import type { IoLane } from '../scheduling/io-lane.ts';
+import { MeasuredWork } from '../scheduling/measured-work.ts';
 import type { NodeStatus } from '../status/node-status.ts';
 import { notReady } from '../status/readiness.ts';
 import { actionsOf } from './etcd-actions.ts';
@@ -78,10 +79,11 @@ export class EtcdPort implements EtcdNode {
   }
 
   #opened(): EtcdAdapter {
+    if (this.#adapter !== null) return this.#adapter;
     const { clock, io, requestBytesMax } = this.#owner;
-    const wait = io.wait.bind(io);
+    const { wait } = new MeasuredWork(io, clock);
     const host = { schedule: clock.schedule, wait, openAccount: this.#openAccount };
-    this.#adapter ??= new EtcdAdapter(this, host, requestBytesMax);
+    this.#adapter = new EtcdAdapter(this, host, requestBytesMax);
     return this.#adapter;
   }
 

@@ -12,8 +12,6 @@ import { Lane, type LaneBudget, type Micros, type Task } from './lane.ts';
 
 /** A principal counts as active for this many turns after its last request. */
 const ACTIVE_TURNS = 100;
-/** The least cost of a piece of work that is measured. The clock counts whole milliseconds. */
-const MIN_MEASURED_US: Micros = 25;
 
 export interface IoLaneOptions {
   readonly clock: Clock & { endOfTurn(task: () => void): Cancel };
@@ -32,11 +30,6 @@ export class IoLane extends Lane {
   #cancelTurn: Cancel | null = null;
   /** When the last turn with waiting tasks began, and the principals that it served. */
   #last: { readonly at: Millis; principals: readonly Caller[] } | null = null;
-  /** The piece of work that is being measured. */
-  #piece: { readonly principal: Caller; readonly since: Millis } | null = null;
-  #isMeasuring = false;
-  /** True if the turn continues when the measured work has ended. */
-  #isTurnOpen = false;
 
   constructor(options: IoLaneOptions) {
     const pauses = new BulkPauses(options.clock, options.weights);
@@ -73,51 +66,16 @@ export class IoLane extends Lane {
     else this.add({ principal, run });
   }
 
-  /**
-   * Resolves when the principal may run a piece of work whose cost cannot be estimated, such as Node.js parsing HTTP/2
-   * frames. The time is measured until the next piece begins, or until all promise callbacks have run.
-   */
-  async wait(principal: Caller): Promise<void> {
-    this.#endPiece();
-    if (this.mayRun(principal)) {
-      this.charge(principal, MIN_MEASURED_US);
-      return this.#beginPiece(principal);
-    }
-    await new Promise<void>((resolve) => {
-      this.run(principal, MIN_MEASURED_US, () => {
-        resolve();
-        this.#beginPiece(principal);
-        this.interrupt();
-      });
-    });
+  /** Continues a turn that a task has interrupted. Does nothing if there is none. */
+  resume(): void {
+    if (this.isInterrupted) this.#continueTurn();
   }
 
   /** Renews the budget. Called when the node has sent its responses. */
   flushed(): void {
-    if (this.#cancelTurn === null && !this.#isTurnOpen) this.#last = null;
+    if (this.#cancelTurn === null) this.#last = null;
     this.#renew();
   }
-
-  #beginPiece(principal: Caller): void {
-    this.#piece = { principal, since: this.#options.clock.now() };
-    if (this.#isMeasuring) return;
-    this.#isMeasuring = true;
-    // A tick that a promise callback schedules runs after all promise callbacks, also those that are queued later.
-    queueMicrotask(() => process.nextTick(this.#afterPieces));
-  }
-
-  #endPiece(): void {
-    if (this.#piece === null) return;
-    const { principal, since } = this.#piece;
-    this.#piece = null;
-    this.charge(principal, 1_000 * (this.#options.clock.now() - since));
-  }
-
-  readonly #afterPieces = (): void => {
-    this.#isMeasuring = false;
-    this.#endPiece();
-    if (this.#isTurnOpen) this.#continueTurn();
-  };
 
   #renew(): void {
     this.#turn += 1;
@@ -148,8 +106,7 @@ export class IoLane extends Lane {
 
   #continueTurn(): void {
     this.serve();
-    this.#isTurnOpen = this.#isMeasuring;
-    if (this.#isTurnOpen) return;
+    if (this.isInterrupted) return;
     if (this.#last !== null) this.#last.principals = [...this.served];
     if (this.hasWork) this.#scheduleTurn();
     else if (!this.isEmpty) this.pauses.afterPause(this.#scheduleTurn);

@@ -75,6 +75,11 @@ export class Lane {
     return this.#tasks.size > 0 && !this.#isIdle;
   }
 
+  /** True from `interrupt` until the next call of `serve`. */
+  get isInterrupted(): boolean {
+    return this.#isInterrupted;
+  }
+
   /** The principals that have been charged since `renew`. */
   get served(): Iterable<Caller> {
     return this.#spentBy.keys();
@@ -124,7 +129,7 @@ export class Lane {
     this.#isIdle = false;
   }
 
-  /** Makes `serve` return after the task that is running. */
+  /** Makes `serve` return after the running task, whose work follows later. The task must get `serve` called again. */
   interrupt(): void {
     this.#isInterrupted = true;
   }
@@ -139,8 +144,8 @@ export class Lane {
 
   /** Runs tasks until the budget is used up, or none of them can continue. */
   serve(): void {
-    if (!this.hasWork) return;
     this.#isInterrupted = false;
+    if (!this.hasWork) return;
     let isIdle = true;
     for (let task = this.#tasks.next(); task !== undefined; task = this.#tasks.next()) {
       const leftUs = this.leftUs(task.principal);

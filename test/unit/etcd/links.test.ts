@@ -4,12 +4,12 @@ import { expect, test } from 'vitest';
 import { Links } from '../../../src/etcd/link/links.ts';
 import type { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import type { Caller } from '../../../src/kv/contract/caller.ts';
-import { newScheduler } from '../../support/scheduler.ts';
+import { MeasuredWork } from '../../../src/server/scheduling/measured-work.ts';
+import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { clientPort } from '../../support/client-port.ts';
 
 test('when a proxy sends calls of many callers, only the links of the 256 most recent callers stay open', () => {
-  const { io } = newScheduler();
-  const links = new Links(async (principal) => await io.wait(principal));
+  const links = new Links(new MeasuredWork(newScheduler().io, hostClock).wait);
   const proxy = new Socket();
   const port = clientPort();
   const linkOf = (caller: Caller): NodeLink =>

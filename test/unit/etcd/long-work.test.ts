@@ -8,6 +8,7 @@ import { NodeLink } from '../../../src/etcd/link/node-link.ts';
 import { encodeInSteps, isLong, stringifyInSteps } from '../../../src/etcd/protobuf/long-message.ts';
 import { TooManyFields } from '../../../src/etcd/protobuf/wire.ts';
 import { TxnRequest, TxnResponse } from '../../../src/etcd/schema/kv.ts';
+import { MeasuredWork } from '../../../src/server/scheduling/measured-work.ts';
 import { hostClock, newScheduler } from '../../support/scheduler.ts';
 import { stoppedClock } from '../../support/stopped-clock.ts';
 import { ManualClock } from '../transport/manual-clock.ts';
@@ -108,9 +109,10 @@ test('when the time budget of an event loop turn is used up, waiting callers are
     clock: { ...stoppedClock(), now: () => now, endOfTurn },
     budgets: { io: { maxUs: 8_000 } },
   });
+  const { wait } = new MeasuredWork(io, { now: () => now });
   const done: string[] = [];
   const work = async (caller: string): Promise<void> => {
-    await io.wait(`token:${caller}`);
+    await wait(`token:${caller}`);
     now += 4;
     done.push(`${caller} in turn ${turn}`);
   };
@@ -137,12 +139,13 @@ test('a caller with a lasting backlog is paused while another caller is served, 
     },
   });
   const { pauses } = io;
+  const { wait } = new MeasuredWork(io, clock);
   io.arrived('token:bulk');
   io.arrived('token:other');
   io.flushed();
   let done = 0;
   const work = async (): Promise<void> => {
-    await io.wait('token:bulk');
+    await wait('token:bulk');
     clock.advance(2);
     done += 1;
     io.arrived('token:other');
@@ -151,7 +154,7 @@ test('a caller with a lasting backlog is paused while another caller is served, 
   const bulk = Promise.all(Array.from({ length: 39 }, work));
   await expect.poll(() => pauses.isPaused('token:bulk'), { timeout: 20_000 }).toBe(true);
   const before = done;
-  for (let piece = 0; piece < 10; piece += 1) await io.wait('token:other');
+  for (let piece = 0; piece < 10; piece += 1) await wait('token:other');
   // Let the scheduled turn pass, so that only the end of the pause can resume the work.
   await new Promise(setImmediate);
   expect(done).toBe(before);
