@@ -54,8 +54,8 @@ interface ClientPortParts {
   readonly limits: NodeLimits;
   readonly clock: HostClock;
   readonly memory: ClientMemory;
-  /** Called for the requests of etcd clients, which do not pass `FrameIntake`. */
-  readonly noteActive?: (caller: Caller) => void;
+  /** Tells the scheduler of the requests of etcd and HTTP clients. `FrameIntake` does that for frames. */
+  readonly arrived?: (caller: Caller) => void;
 }
 
 export class ClientPort {
@@ -111,7 +111,7 @@ export class ClientPort {
 
   #receive(connection: ConnectionId, { info, closing }: Client, requests: readonly ReceivedMessage[]): void {
     if (closing) return;
-    if (info.protocol === 'etcd') this.#parts.noteActive?.(info.caller);
+    if (info.protocol !== 'websocket') this.#parts.arrived?.(info.caller);
     const maxBytes = clientFrameBytesMax(this.#parts.limits.requestBytesMax);
     const messages =
       info.protocol === 'websocket' ? requests : requests.map((request) => checkedLocally(request, maxBytes));

@@ -39,7 +39,12 @@ export class HttpBodies {
   /** Resolves when the next piece of a request's body may be read. */
   async turnOf(caller: Caller): Promise<void> {
     await new Promise<void>((resolve) => {
-      this.#lane.run(caller, PIECE_US, resolve);
+      const run = (): 'done' => {
+        this.#lane.charge(caller, PIECE_US);
+        resolve();
+        return 'done';
+      };
+      this.#lane.add({ principal: caller, run });
     });
   }
 

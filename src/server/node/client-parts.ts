@@ -32,6 +32,6 @@ export function clientParts(
   });
   const { io } = scheduler;
   const intake = new FrameIntake({ frameBytesMax: clientFrameBytesMax(limits.requestBytesMax) }, io);
-  const port = new ClientPort({ post, limits, noteActive: (caller) => io.arrived(caller), clock, memory });
+  const port = new ClientPort({ post, limits, arrived: (caller) => io.arrived(caller), clock, memory });
   return { memory, scheduler, intake, port };
 }

@@ -8,9 +8,9 @@ import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import type { Cancel, Clock } from '../../transport/index.ts';
 import { BulkPauses } from './bulk-pauses.ts';
-import { Lane, type LaneBudget, type Micros, type Task } from './lane.ts';
+import { Lane, type LaneBudget, type Task } from './lane.ts';
 
-/** A principal counts as active for this many turns after its last request. */
+/** A principal counts as active for this many turns after its last request, or its last task. */
 const ACTIVE_TURNS = 100;
 
 export interface IoLaneOptions {
@@ -25,7 +25,7 @@ export class IoLane extends Lane {
   readonly pauses: BulkPauses;
   readonly #options: IoLaneOptions;
   #turn = 0;
-  /** The active principals, each with the turn of its last request; the least recent first. */
+  /** The active principals, each with the turn in which it was last active; the least recent first. */
   readonly #active = new Map<Caller, number>();
   #cancelTurn: Cancel | null = null;
   /** When the last turn with waiting tasks began, and the principals that it served. */
@@ -45,25 +45,12 @@ export class IoLane extends Lane {
   /** Records that a frame or a call of the principal has arrived. */
   arrived(principal: Caller): void {
     this.pauses.noteFrame(principal);
-    if (this.#active.get(principal) === this.#turn) return;
-    this.#active.delete(principal);
-    this.#active.set(principal, this.#turn);
+    this.#noteActive(principal);
   }
 
   override add(task: Task, kind?: 'urgent'): void {
     super.add(task, kind);
     this.#scheduleTurn();
-  }
-
-  /** Calls `work` as soon as the principal's budget allows, and charges `costUs` for it. */
-  run(principal: Caller, costUs: Micros, work: () => void): void {
-    const run = (): 'done' => {
-      this.charge(principal, costUs);
-      work();
-      return 'done';
-    };
-    if (this.mayRun(principal)) run();
-    else this.add({ principal, run });
   }
 
   /** Continues a turn that a task has interrupted. Does nothing if there is none. */
@@ -75,6 +62,12 @@ export class IoLane extends Lane {
   flushed(): void {
     if (this.#cancelTurn === null) this.#last = null;
     this.#renew();
+  }
+
+  #noteActive(principal: Caller): void {
+    if (principal === 'node' || this.#active.get(principal) === this.#turn) return;
+    this.#active.delete(principal);
+    this.#active.set(principal, this.#turn);
   }
 
   #renew(): void {
@@ -96,6 +89,7 @@ export class IoLane extends Lane {
     const now = this.#options.clock.now();
     const { principals = [], at = now } = this.#last ?? {};
     for (const principal of principals) {
+      this.#noteActive(principal);
       // Work that is charged to `node` belongs to several clients, and a pause would delay all of them.
       if (principal !== 'node' && this.hasTasksOf(principal)) this.pauses.noteBacklog(principal, now - at);
     }

@@ -124,8 +124,9 @@ test('when the time budget of an event loop turn is used up, waiting callers are
     'a in turn 0',
     'a in turn 1',
     'b in turn 1',
+    // Two callers are active now, so the budget is smaller.
     'a in turn 2',
-    'a in turn 2',
+    'a in turn 3',
   ]);
 });
 
