@@ -40,7 +40,10 @@ export class Snapshot {
   #at: number;
   /** Reports the size of the buffered records to the node, which counts it against the client's memory limit. */
   #held: ((bytes: number) => void) | null = null;
-  /** The store's revision, as reported in the node's latest answer to a read. */
+  /**
+   * The store's revision at the first read, or `minRevision`. It is the revision in the response header, from which a
+   * client starts its watch, so it must not move on while the pages of an older state are read.
+   */
   revision: number;
   term = 0;
 
@@ -154,7 +157,7 @@ export class Snapshot {
       query: isPlain ? read : { type: 'past', revision: this.#at, read, filter },
     });
     if (this.#at === PRESENT) this.#at = revision;
-    this.revision = revision;
+    if (this.revision === 0) this.revision = revision;
     this.term = term;
     return result;
   }

@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { readRange } from '../../../src/etcd/calls/kv/range.ts';
+import { NodeLink } from '../../../src/etcd/link/node-link.ts';
+import { RangeRequest } from '../../../src/etcd/schema/kv.ts';
+import { clientPort } from '../../support/client-port.ts';
+import { machineClient } from '../../support/machine-client.ts';
+import { put, Store } from '../kv/store.ts';
+
+function unused(): never {
+  return expect.unreachable();
+}
+
+test('the header of a range has the revision of its records, although keys change between its pages', async () => {
+  const store = new Store();
+  for (const key of ['k1', 'k2', 'k3']) store.reply(put(key, 'old'));
+  const { revision } = store.machine;
+  const client = machineClient({
+    term: 1,
+    revision: () => store.machine.revision,
+    query: (query) => store.machine.query(query, { pageRecordsMax: 1, pageBytesMax: 1_000 }),
+    apply: (operation) => store.reply(operation),
+  });
+  const link = new NodeLink({
+    connect: (adapter) => clientPort().open({ caller: 'node', protocol: 'etcd' }, adapter),
+    turn: async () => {},
+  });
+  link.read = async (request) => {
+    const response = await client.read(request);
+    store.reply(put('k3', 'new'));
+    return response;
+  };
+  const identity = { clusterId: 1n, memberId: 1n };
+  const node = {
+    identity: () => identity,
+    cluster: unused,
+    term: unused,
+    memberNumber: unused,
+    needsCredentials: false,
+  };
+  const { signal } = new AbortController();
+  const request = RangeRequest.decode(
+    RangeRequest.encode({ key: Buffer.from('k'), range_end: Buffer.from('l') }),
+  );
+  const { header, kvs } = await readRange(request, {
+    link,
+    node,
+    signal,
+    actions: unused,
+    requiresLeader: false,
+    timeoutMs: 1_000,
+  });
+  expect(kvs?.map(({ value }) => Buffer.from(value ?? []).toString())).toEqual(['old', 'old', 'old']);
+  expect(header?.revision).toBe(revision);
+});
