@@ -17,7 +17,7 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 
 /** @param {import('./run-seeds.mjs').Options} options */
-function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras, kinds }) {
+function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras, protocols, kinds }) {
   return {
     durationMs: minutes * 60_000,
     ...(size === undefined ? {} : { size }),
@@ -27,6 +27,7 @@ function planOf({ minutes, size, load, snapshots, reads, watches, locks, extras,
     ...(watches === undefined ? {} : { watches }),
     ...(locks === undefined ? {} : { locks }),
     ...(extras === undefined ? {} : { extras }),
+    ...(protocols === undefined ? {} : { protocols }),
     ...(kinds === undefined ? {} : { kinds: kinds.map(kindOf) }),
   };
 }

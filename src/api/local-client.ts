@@ -84,7 +84,7 @@ export class LocalClient implements KvClient, Adapter {
     return { reply, term };
   }
 
-  /** Starts a watch that passes its messages to `listener`. Returns its id, for `credit`, `askProgress` and `cancel`. */
+  /** Starts a watch that passes its messages to `listener`. Returns its id, for `credit` and `cancel`. */
   watch(request: Fields<'watch'>, listener: (response: WatchMessage) => void): RequestId {
     const id = this.#nextId();
     // Put the new properties before the spread, because V8 11 is slow at adding one after it has copied an object.

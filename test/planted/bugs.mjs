@@ -1,5 +1,6 @@
 /** The table of planted bugs, from one file for each area. */
 import { ACCESS_RULES } from './access-rules.mjs';
+import { ADAPTERS } from './adapters.mjs';
 import { CLIENT } from './client.mjs';
 import { HISTORIES } from './histories.mjs';
 import { KV } from './kv.mjs';
@@ -15,6 +16,7 @@ export const BUGS = [
   ...RAFT,
   ...SERVER,
   ...ACCESS_RULES,
+  ...ADAPTERS,
   ...STORAGE,
   ...WIRE,
 ];

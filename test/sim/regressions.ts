@@ -11,6 +11,7 @@ export interface Regression {
   /** `never` for seeds that are older than the faults of draw-extras.ts. */
   readonly extras?: 'often' | 'never';
   readonly reads?: 'every';
+  readonly protocols?: 'all';
   /** The kinds as `quorate sim` names them. */
   readonly kinds?: readonly string[];
   /**

@@ -23,6 +23,8 @@ const EDGES = [
   ...jobs(4_005, 2, { minutes: 0.5, load: 'light', kinds: ['rolling-replacement', 'restored-backup'] }),
   ...jobs(4_007, 2, { minutes: 0.5, load: 'light', kinds: ['second-init', 'emptied-directories'] }),
 ];
+/** With clients of the HTTP and etcd APIs. */
+const ADAPTERS = jobs(5_001, 4, { minutes: 1, load: 'light', protocols: 'all' });
 const REPEATED = jobs(1_001, runs(12), { minutes: 0.5, load: 'light' });
 /** The seeds of `npm test`. */
 const SHORT = [...FULL.slice(0, 1), ...LIGHT.slice(0, 2), ...EVERY_LEVEL.slice(0, 1), ...EDGES.slice(3, 5)];
@@ -31,7 +33,7 @@ const FRESH =
     ? []
     : [
         ...jobs(FRESH_SEED, 10, { minutes: MINUTES, load: 'heavy' }),
-        ...jobs(FRESH_SEED + 100, 20, { minutes: MINUTES }),
+        ...jobs(FRESH_SEED + 100, 20, { minutes: MINUTES, protocols: 'all' }),
         ...jobs(FRESH_SEED + 200, 90, { minutes: MINUTES, load: 'light', reads: 'every' }),
       ];
 const LONG = { tags: ['long'] };
@@ -78,7 +80,7 @@ for (const job of [...HEAVY, ...FULL, ...LIGHT, ...EVERY_LEVEL, ...EDGES]) {
   });
 }
 
-for (const job of FRESH) {
+for (const job of [...ADAPTERS, ...FRESH]) {
   test.concurrent(`${commandOf(job)} passes`, LONG, async () => void (await pass(job)));
 }
 

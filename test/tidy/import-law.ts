@@ -63,7 +63,7 @@ export const LAW: Readonly<Record<string, Room>> = {
     node: true,
   },
   sim: {
-    uses: ['raft', 'ops', 'kv', 'storage', 'transport', 'wire', 'server', 'client'],
+    uses: ['raft', 'ops', 'kv', 'storage', 'transport', 'wire', 'api', 'etcd', 'server', 'client'],
     knows: [],
     packages: [],
     node: true,

@@ -71,7 +71,7 @@ function begunBefore(plan: Plan, place: number, error: unknown): boolean {
 
 /** Returns the command line that repeats the simulation of `seed`. It includes only the flags that affect the run. */
 export function replayCommand(seed: number, places: readonly number[] | null, flags: SimFlags): string {
-  const { minutes, nodes, load, snapshots, watches, locks, extras, reads, faults } = flags;
+  const { minutes, nodes, load, snapshots, watches, locks, extras, reads, protocols, faults } = flags;
   return [
     `quorate sim --seed ${seed}`,
     ...(minutes === undefined ? [] : [`--minutes ${minutes}`]),
@@ -82,6 +82,7 @@ export function replayCommand(seed: number, places: readonly number[] | null, fl
     ...(watches === undefined ? [] : [`--watches ${watches}`]),
     ...(locks === undefined ? [] : [`--locks ${locks}`]),
     ...(extras === undefined ? [] : [`--extras ${extras}`]),
+    ...(protocols === undefined ? [] : [`--protocols ${protocols}`]),
     ...(faults === undefined
       ? []
       : [`--faults ${faults.map((each) => each.replaceAll(' ', '-')).join(',')}`]),

@@ -79,6 +79,13 @@ export function addSim(parent: Command, io: Io, ends: (code: ExitCode) => void):
         oneOf('often', 'never'),
       ),
     )
+    .addOption(
+      callFlag(
+        '--protocols <WHICH>',
+        'all adds clients of the HTTP and etcd APIs; default websocket',
+        oneOf('all', 'websocket'),
+      ),
+    )
     .addOption(callFlag('--faults <KINDS>', 'comma-separated kinds of faults; default all', words))
     .addOption(
       callFlag('--only <PLACES>', 'inject only these faults of the seed: numbers like 3,9, or none', places),

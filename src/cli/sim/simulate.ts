@@ -153,7 +153,18 @@ class Campaign {
 }
 
 function planOptions(flags: SimFlags): PlanOptions {
-  const { nodes, load, snapshots, watches, locks, extras, reads, minutes = MINUTES, faults } = flags;
+  const {
+    nodes,
+    load,
+    snapshots,
+    watches,
+    locks,
+    extras,
+    reads,
+    protocols,
+    minutes = MINUTES,
+    faults,
+  } = flags;
   return {
     durationMs: minutes * 60_000,
     ...(nodes === undefined ? {} : { size: nodes }),
@@ -163,6 +174,7 @@ function planOptions(flags: SimFlags): PlanOptions {
     ...(watches === undefined ? {} : { watches }),
     ...(locks === undefined ? {} : { locks }),
     ...(extras === undefined ? {} : { extras }),
+    ...(protocols === undefined ? {} : { protocols }),
     ...(faults === undefined ? {} : { kinds: faultKinds(faults) }),
   };
 }

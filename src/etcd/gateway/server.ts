@@ -8,7 +8,7 @@ import { MalformedMessage } from '../protobuf/wire.ts';
 import type { Json } from '../protobuf/types.ts';
 import { type Bounds, jsonMessagesIn } from './json-messages.ts';
 
-const JSON_FORMAT: Format<Json> = {
+export const JSON_FORMAT: Format<Json> = {
   read: (type, body) => type.fromJson(body),
   write: (type, draft) => textOf(type.toJson(draft)),
   writeInSteps: stringifyInSteps,

@@ -18,7 +18,7 @@ const WITH_TRAILERS = { waitForTrailers: true, endStream: false } as const;
 
 const EMPTY_PREFIX = new Uint8Array(PREFIX_BYTES);
 
-const BINARY: Format<Uint8Array> = {
+export const BINARY: Format<Uint8Array> = {
   read: (type, body) => type.decode(body),
   write: (type, draft) => withPrefix(type.encode(draft, EMPTY_PREFIX)),
   writeInSteps: async (type, draft, pause) => {

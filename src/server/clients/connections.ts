@@ -70,7 +70,7 @@ interface ConnectedClient extends Sender {
   heardAt: Millis;
   greeted: boolean;
   readonly address: string | undefined;
-  /** True for a client in the same process. Such a client sends no `hello`, and is never disconnected for being idle. */
+  /** True for a client in the same process. It sends no `hello`, and is never disconnected for being idle. */
   readonly isLocal: boolean;
 }
 

@@ -17,7 +17,7 @@ import type { RequestChannel } from '../metrics/meters.ts';
 import type { Audit } from './audit.ts';
 import type { CoreTuning } from './core-tuning.ts';
 import type { Faults } from './faults.ts';
-import type { BoundListeners, ListenerHandlers } from './listening.ts';
+import type { BoundListeners, NodeHandlers } from './listening.ts';
 
 export interface NodeHost {
   readonly clock: HostClock;
@@ -42,7 +42,7 @@ export interface NodeHost {
    * Returns the storage for the values of a new state machine. Called for each state machine that this node creates.
    */
   stateMemory(settings: NodeSettings): StateMemory;
-  bind(settings: NodeSettings, handlers: ListenerHandlers): Promise<BoundListeners>;
+  bind(settings: NodeSettings, handlers: NodeHandlers): Promise<BoundListeners>;
   readonly dialPeer: DialPeer;
   /** Returns the milliseconds until the node's certificate or its CA expires. Missing without TLS. */
   readonly certificateValidMs?: () => Millis;

@@ -1,7 +1,10 @@
 /** The interface between a node and the listeners of its client port and its peer port. */
+import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
+import type { OpenConnection } from '../../api/connection.ts';
+import type { KvClient } from '../../api/local-client.ts';
 import type { ClientCaller } from '../../kv/contract/caller.ts';
 import type { FrameSocket, HttpRefusal, Listener } from '../../transport/index.ts';
 import type { Endpoint } from '../../wire/names/endpoints.ts';
@@ -36,6 +39,12 @@ export interface ListenerHandlers {
   readonly onHttp2?: (socket: Socket, senderOf: SenderOfCall, owner: ClientCaller | null) => void;
   /** Returns true if web pages of this origin may read over HTTP. This allows neither writes nor WebSockets. */
   mayRead(origin: string): boolean;
+}
+
+/** Adds what the etcd and HTTP adapters use. The simulator, which has no HTTP server, runs the adapters on it. */
+export interface NodeHandlers extends ListenerHandlers {
+  readonly connect: OpenConnection;
+  httpClient(caller: ClientCaller, address: string, response: EventEmitter): KvClient;
 }
 
 export interface BoundPort {

@@ -1,6 +1,6 @@
 /** `/v1/kv/…`: one operation for each request. Values are raw bytes, and everything else is JSON. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ReadResponse } from '../../api/local-client.ts';
+import type { KvClient, ReadResponse } from '../../api/local-client.ts';
 import type {
   Bytes,
   GetQuery,
@@ -14,7 +14,8 @@ import type {
 import { isQueryResult } from '../../kv/contract/query-kinds.ts';
 import { QuorateError } from '../../wire/errors.ts';
 import { prefixRange } from '../../wire/keys/ranges.ts';
-import { sendBody, sendError, sendJson, sendNotAllowed } from './answers.ts';
+import { sendBody, sendError, sendNotAllowed } from './answers.ts';
+import type { Body } from './bodies.ts';
 import {
   checkNames,
   conditionsOf,
@@ -33,8 +34,25 @@ import { readBody } from './request-body.ts';
 import type { HttpNode } from './http-node.ts';
 
 const PATH_PREFIX = '/v1/kv/';
+const JSON_TYPE = 'application/json';
 /** The special revision number with which a query reads the current state instead of a past revision. */
 const PRESENT = 0;
+
+/** A request for a key or a scan, apart from how it has arrived. */
+interface KeyRequest {
+  readonly method: string;
+  readonly url: HttpTarget;
+  /** Reads the body. It is called only for a PUT whose parameters are valid. */
+  readonly body: () => Promise<Bytes>;
+}
+
+export interface KeyResponse {
+  readonly headers: Readonly<Record<string, string | number>>;
+  /** The body of a response with the status 200, or the error that is sent in its place. */
+  readonly content: { readonly type: string; readonly body: Body } | QuorateError;
+}
+
+const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
 
 export async function serveKey(
   request: IncomingMessage,
@@ -42,34 +60,44 @@ export async function serveKey(
   url: HttpTarget,
   node: HttpNode,
 ): Promise<void> {
+  const { method = '' } = request;
+  if (method !== 'GET' && method !== 'HEAD') refuseHeaders(request);
+  if (!METHODS.includes(method)) return sendNotAllowed(response, METHODS.join(', '));
+  const body = async (): Promise<Bytes> => await readBody(request, node, node.limits.requestBytesMax);
+  send(response, await answerKey({ method, url, body }, node.client(response)), node);
+}
+
+function send(response: ServerResponse, { headers, content }: KeyResponse, node: HttpNode): void {
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+  if (QuorateError.is(content)) sendError(response, content);
+  else sendBody(response, content.type, content.body, node);
+}
+
+/** Passes a request to the node, and translates the response. It needs no socket, so the simulator can run it. */
+export async function answerKey({ method, url, body }: KeyRequest, client: KvClient): Promise<KeyResponse> {
   const key = unescaped(url.path.slice(PATH_PREFIX.length));
-  if (request.method !== 'GET' && request.method !== 'HEAD') refuseHeaders(request);
-  switch (request.method ?? '') {
-    case 'GET':
-    case 'HEAD':
-      return key.length === 0 ? serveScan(response, url, node) : serveGet(response, url, node, key);
+  switch (method) {
     case 'PUT': {
       checkNames('put', url);
       const lease = leaseOf(url);
       const conditions = conditionsOf(url);
-      const value = await readBody(request, node, node.limits.requestBytesMax);
-      const put: Operation = { type: 'put', key, value, conditions, returnPrevious: false, ...lease };
-      return serveWrite(response, url, node, put);
+      const value = await body();
+      return write(url, client, { type: 'put', key, value, conditions, returnPrevious: false, ...lease });
     }
     case 'POST': {
       checkNames('increment', url);
       const by = integer(url, 'increment');
       if (by === null) throw invalid('POST needs ?increment=N; a value is written with PUT');
-      return serveWrite(response, url, node, { type: 'increment', key, by });
+      return write(url, client, { type: 'increment', key, by });
     }
     case 'DELETE': {
       checkNames('delete', url);
       const target = { start: key, end: null };
       const conditions = conditionsOf(url);
-      return serveWrite(response, url, node, { type: 'delete', target, conditions, returnPrevious: false });
+      return write(url, client, { type: 'delete', target, conditions, returnPrevious: false });
     }
     default:
-      return sendNotAllowed(response, 'GET, HEAD, PUT, POST, DELETE');
+      return key.length === 0 ? scan(url, client) : get(url, client, key);
   }
 }
 
@@ -85,29 +113,24 @@ function refuseHeaders({ headers }: IncomingMessage): void {
     throw invalid('PUT writes the whole value; ranges are not supported');
 }
 
-async function serveGet(
-  response: ServerResponse,
-  url: HttpTarget,
-  node: HttpNode,
-  key: Bytes,
-): Promise<void> {
+async function get(url: HttpTarget, client: KvClient, key: Bytes): Promise<KeyResponse> {
   checkNames('get', url);
-  const { answer, result } = await read(response, url, node, { type: 'get', keys: [key] });
-  describeRead(response, answer);
+  const { answer, result } = await read(url, client, { type: 'get', keys: [key] });
   const record = result.type === 'get' ? (result.records[0] ?? null) : null;
-  if (record === null) return sendError(response, new QuorateError('NOT_FOUND', 'the key does not exist'));
-  response.setHeader('quorate-mod-revision', record.modRevision);
-  response.setHeader('quorate-create-revision', record.createRevision);
-  response.setHeader('quorate-version', record.version);
-  response.setHeader('content-length', record.value.length);
-  return sendBody(response, 'application/octet-stream', valueBody(record.value), node);
+  const headers = headersOf(answer);
+  if (record === null) return { headers, content: new QuorateError('NOT_FOUND', 'the key does not exist') };
+  headers['quorate-mod-revision'] = record.modRevision;
+  headers['quorate-create-revision'] = record.createRevision;
+  headers['quorate-version'] = record.version;
+  headers['content-length'] = record.value.length;
+  return { headers, content: { type: 'application/octet-stream', body: valueBody(record.value) } };
 }
 
-async function serveScan(response: ServerResponse, url: HttpTarget, node: HttpNode): Promise<void> {
+async function scan(url: HttpTarget, client: KvClient): Promise<KeyResponse> {
   checkNames('scan', url);
   const reverse = flag(url, 'reverse');
   const countOnly = flag(url, 'countOnly');
-  const { answer, revision, result, resume } = await read(response, url, node, {
+  const { answer, revision, result, resume } = await read(url, client, {
     type: 'scan',
     range: rangeOf(url, reverse),
     limit: whole(url, 'limit', 1) ?? 0,
@@ -117,10 +140,9 @@ async function serveScan(response: ServerResponse, url: HttpTarget, node: HttpNo
   });
   if (result.type !== 'scan') throw new QuorateError('INTERNAL', 'a scan was answered as a get');
   const { records, count, more } = result;
-  describeRead(response, answer);
   const last = resume ?? (more ? (records.at(-1)?.key ?? null) : null);
   const head = { revision, count, more, ...(last === null ? {} : { resume: bytesJson(last) }) };
-  return sendBody(response, 'application/json', recordsBody(head, records), node);
+  return { headers: headersOf(answer), content: { type: JSON_TYPE, body: recordsBody(head, records) } };
 }
 
 /**
@@ -145,11 +167,9 @@ function isBefore(key: Bytes, end: Bytes | null): boolean {
   return end === null || end.length === 0 || Buffer.compare(key, end) < 0;
 }
 
-function describeRead(response: ServerResponse, answer: ReadResponse): void {
-  response.setHeader('quorate-revision', answer.revision);
-  response.setHeader('quorate-term', answer.term);
-  response.setHeader('quorate-level', answer.level);
-  if (answer.ageMs >= 0) response.setHeader('quorate-age-ms', answer.ageMs);
+function headersOf({ revision, term, level, ageMs }: ReadResponse): Record<string, string | number> {
+  const headers = { 'quorate-revision': revision, 'quorate-term': term, 'quorate-level': level };
+  return ageMs >= 0 ? { ...headers, 'quorate-age-ms': ageMs } : headers;
 }
 
 interface ReadOutcome {
@@ -163,17 +183,12 @@ interface ReadOutcome {
   readonly resume: Bytes | null;
 }
 
-async function read(
-  response: ServerResponse,
-  url: HttpTarget,
-  node: HttpNode,
-  query: GetQuery | ScanQuery,
-): Promise<ReadOutcome> {
+async function read(url: HttpTarget, client: KvClient, query: GetQuery | ScanQuery): Promise<ReadOutcome> {
   const level = levelOf(url);
   const revision = whole(url, 'atRevision', 1);
   const filter = filterOf(url);
   const isPlain = revision === null && filter === undefined;
-  const answer = await node.client(response).read({
+  const answer = await client.read({
     timeoutMs: timeoutOf(url),
     level,
     minRevision: whole(url, 'minRevision', 0) ?? 0,
@@ -188,14 +203,10 @@ async function read(
   return { answer, revision: of, result, resume: null };
 }
 
-async function serveWrite(
-  response: ServerResponse,
-  url: HttpTarget,
-  node: HttpNode,
-  operation: Operation,
-): Promise<void> {
-  const { reply } = await node.client(response).write({ operation, timeoutMs: timeoutOf(url) });
-  return sendJson(response, 200, replyJson(reply));
+async function write(url: HttpTarget, client: KvClient, operation: Operation): Promise<KeyResponse> {
+  const { reply } = await client.write({ operation, timeoutMs: timeoutOf(url) });
+  const body = valueBody(Buffer.from(`${JSON.stringify(replyJson(reply))}\n`));
+  return { headers: {}, content: { type: JSON_TYPE, body } };
 }
 
 /** Serves `/v1/compact`. The path is not under `/v1/kv`, because compaction applies to the whole store. */
@@ -203,7 +214,7 @@ export async function serveCompact(response: ServerResponse, url: HttpTarget, no
   checkNames('compact', url);
   const revision = whole(url, 'revision', 1);
   if (revision === null) throw invalid('POST needs ?revision=N');
-  return serveWrite(response, url, node, { type: 'compact', revision });
+  send(response, await write(url, node.client(response), { type: 'compact', revision }), node);
 }
 
 function replyJson(reply: Exclude<Reply, { type: 'failure' }>): Record<string, unknown> {

@@ -192,6 +192,8 @@ export class RunningNode {
         else void serveHttp(request, response, this.#http.askedBy(...from));
       },
       onHttp2: (...connection) => this.#etcd.serve(...connection),
+      connect: this.#connect,
+      httpClient: (caller, address, response) => this.#http.askedBy(caller, address).client(response),
       mayRead: (origin) => this.#recentEvents.pages.admits(origin),
     });
     this.#watchDescriptors(this.#listeners.client);

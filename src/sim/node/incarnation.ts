@@ -31,6 +31,8 @@ export class Incarnation implements HostProcess {
    * then runs promise callbacks after each task, which slows the simulation down.
    */
   promising = true;
+  /** The number of HTTP and etcd requests in this process. Their adapters use promises, too. */
+  openCalls = 0;
   readonly #kernel: Kernel;
   readonly #crashed: (error: unknown) => void;
   #alive = true;
@@ -72,7 +74,7 @@ export class Incarnation implements HostProcess {
       this.#sleeping.push(task);
       return;
     }
-    if (this.promising) this.#kernel.promised();
+    if (this.promising || this.openCalls > 0) this.#kernel.promised();
     try {
       task();
     } catch (error) {

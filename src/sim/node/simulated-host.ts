@@ -18,7 +18,7 @@ import type { Network } from '../network/network.ts';
 import type { SimulatedSocket } from '../network/simulated-socket.ts';
 import type { Incarnation } from './incarnation.ts';
 import { observedLog, readAll } from './observed-log.ts';
-import type { BoundListeners, ListenerHandlers } from '../../server/contract/listening.ts';
+import type { BoundListeners, NodeHandlers } from '../../server/contract/listening.ts';
 
 /** Limits and settings that replace the production defaults in a simulated node. */
 export interface Tuning {
@@ -47,6 +47,8 @@ export interface Surroundings extends Omit<Tuning, 'freeBytes'> {
   /** Returns the incarnation (the unique id of a data directory, 32 hex digits) for the node's next new directory. */
   incarnation(this: void): string;
   opened(this: void, member: MemberId): void;
+  /** Called when the node has opened its ports. */
+  listens(this: void, handlers: NodeHandlers): void;
   readonly tap: LoopTap;
 }
 
@@ -67,7 +69,10 @@ export function simulatedHost(self: Incarnation, around: Surroundings): NodeHost
       blockBytes: VALUE_BLOCK_BYTES,
       beyond: { budgetBytes, cold: new MemoryBlocks() },
     }),
-    bind: (settings, handlers) => Promise.resolve(bindPorts(self, network, settings, handlers)),
+    bind: (settings, handlers) => {
+      around.listens(handlers);
+      return Promise.resolve(bindPorts(self, network, settings, handlers));
+    },
     openDirectory: async (settings) => {
       const directory = await openDataDirectory({
         path: settings.dataDir,
@@ -91,7 +96,7 @@ function bindPorts(
   self: Incarnation,
   network: Network,
   settings: NodeSettings,
-  handlers: ListenerHandlers,
+  handlers: NodeHandlers,
 ): BoundListeners {
   const bind = (
     address: NodeSettings['clientListen'],

@@ -21,6 +21,7 @@ import type { Network } from '../network/network.ts';
 import { Incarnation } from './incarnation.ts';
 import { incarnationAt, observingTap, simulatedHost } from './simulated-host.ts';
 import type { Tuning } from './simulated-host.ts';
+import type { NodeHandlers } from '../../server/contract/listening.ts';
 
 export interface World {
   readonly kernel: Kernel;
@@ -47,6 +48,11 @@ interface Process {
   readonly levelMax: number;
 }
 
+interface Listening {
+  readonly self: Incarnation;
+  readonly handlers: NodeHandlers;
+}
+
 export class SimulatedNode {
   /** The node's name, such as `n1`. It is also the name of its host. */
   readonly id: string;
@@ -70,6 +76,7 @@ export class SimulatedNode {
   readonly #tuning: Tuning;
   readonly #world: World;
   #process: Process | null = null;
+  #listening: Listening | null = null;
   #starts = 0;
   /**
    * When each software version last ran on this node. A version is identified by the highest feature level (version of
@@ -114,6 +121,11 @@ export class SimulatedNode {
 
   get running(): RunningNode | null {
     return this.#process?.running ?? null;
+  }
+
+  /** The process that has the node's ports open; null if there is none. */
+  get listening(): Listening | null {
+    return this.#listening?.self.isAlive === true ? this.#listening : null;
   }
 
   get isLeader(): boolean {
@@ -205,6 +217,9 @@ export class SimulatedNode {
       opened: (member) => {
         this.member = member;
         this.hasOpened = true;
+      },
+      listens: (handlers) => {
+        this.#listening = { self, handlers };
       },
       tap: observingTap(() => this.member, observe, {
         digest: () => this.running?.core?.machine.digest() ?? null,

@@ -1,6 +1,7 @@
 /** Creates the simulated clients that a run's configuration (`Plan`) asks for. */
 import type { RandomSource } from '../kernel/random.ts';
 import type { LockBook } from '../laws/service/locks.ts';
+import type { SimulatedNode } from '../node/simulated-node.ts';
 import { hireCrew } from '../workload/all-clients.ts';
 import type { AllClients } from '../workload/all-clients.ts';
 import type { Recording } from '../workload/recording/recorded-caller.ts';
@@ -14,12 +15,13 @@ export const ANSWER_MS_MAX = 5_000;
 
 export interface Employer extends ClientWorld {
   readonly random: RandomSource;
+  readonly nodes: readonly SimulatedNode[];
 }
 
 /** Creates all simulated clients of a run. `endpoints` lists the client address of every node. */
 export function crewOf(
   plan: Plan,
-  { kernel, network, random }: Employer,
+  { kernel, network, random, nodes }: Employer,
   endpoints: readonly string[],
   locks: LockBook,
   recording: Recording,
@@ -31,6 +33,7 @@ export function crewOf(
     watchers,
     haulers: plan.haulers,
     crowds: plan.crowds,
+    adapterNodes: plan.protocols === 'all' ? nodes : [],
     pace: { thinkMsMax: plan.thinkMsMax, timeoutsMs: [200, 400, 1_500, ANSWER_MS_MAX] },
     aheadMs: (fromMs: number, toMs: number) => aheadMs(plan, fromMs, toMs),
     levels: plan.readLevels,

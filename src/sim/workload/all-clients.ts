@@ -6,6 +6,10 @@
 import type { WantedLevel } from '../../wire/messages/client-protocol.ts';
 import type { RandomSource, RandomStream } from '../kernel/random.ts';
 import type { LockBook } from '../laws/service/locks.ts';
+import type { SimulatedNode } from '../node/simulated-node.ts';
+import { AdapterClient } from './adapters/adapter-client.ts';
+import { overEtcd } from './adapters/etcd.ts';
+import { overHttp } from './adapters/http.ts';
 import { anyCaller } from './recording/callers.ts';
 import { FloodClients } from './flood-clients.ts';
 import { BulkClient } from './bulk-client.ts';
@@ -38,6 +42,9 @@ const SESSION_TTLS_MS = [400, 1_500, 60_000] as const;
 const HOLDERS = 2;
 /** The number of client machines that run a `LockHolder`. */
 const LOCK_HOLDERS = 3;
+/** The number of client machines that run an `AdapterClient` for each of `PROTOCOLS`. */
+const ADAPTER_HOSTS = 2;
+const PROTOCOLS = { http: overHttp, grpc: overEtcd('grpc'), json: overEtcd('json') };
 
 export interface AllClients {
   readonly clients: readonly RecordedClient[];
@@ -49,11 +56,21 @@ export interface AllClients {
   readonly trespassers: readonly UnfencedWriter[];
   readonly haulers: readonly BulkClient[];
   readonly crowds: readonly FloodClients[];
+  readonly adapterClients: readonly AdapterClient[];
 }
 
 /** Returns the number of recorded requests that are still in flight, summed over all clients. */
-export function openIn({ clients, holders, lockHolders, trespassers, haulers, crowds }: AllClients): number {
-  const callers = [...clients, ...holders, ...lockHolders, ...trespassers, ...haulers, ...crowds];
+export function openIn(all: AllClients): number {
+  const { clients, holders, lockHolders, trespassers, haulers, crowds, adapterClients } = all;
+  const callers = [
+    ...clients,
+    ...holders,
+    ...lockHolders,
+    ...trespassers,
+    ...haulers,
+    ...crowds,
+    ...adapterClients,
+  ];
   return callers.reduce((sum, { open }) => sum + open, 0);
 }
 
@@ -75,6 +92,8 @@ export interface AllClientsOptions {
   readonly haulers?: number;
   /** The number of machines that can flood the cluster with requests from many clients at once. @default 0 */
   readonly crowds?: number;
+  /** The nodes to which clients of the HTTP and etcd APIs send requests. @default none: there are no such clients */
+  readonly adapterNodes?: readonly SimulatedNode[];
 }
 
 export function hireCrew(
@@ -90,6 +109,7 @@ export function hireCrew(
     locks = null,
     haulers: hauling = 0,
     crowds: crowding = 0,
+    adapterNodes: nodes = [],
   }: AllClientsOptions,
   recording: Recording,
 ): AllClients {
@@ -177,7 +197,14 @@ export function hireCrew(
     const driver = simulatedDriver(machine, world, random.stream(`crowd ${host} engine`), reach);
     return new FloodClients({ name: host, driver, draws: random.stream(`crowd ${host}`), recording });
   });
-  return { clients, holders, visitors, watchers, lockHolders, trespassers, haulers, crowds };
+  const adapterClients = (nodes.length === 0 ? [] : hosts.slice(0, ADAPTER_HOSTS)).flatMap((host) =>
+    Object.entries(PROTOCOLS).map(([kind, protocol]) => {
+      const name = `${host}-${kind}`;
+      const draws = random.stream(`client ${name}`);
+      return new AdapterClient({ name, host, protocol, world, nodes, levels, pace, draws, recording });
+    }),
+  );
+  return { clients, holders, visitors, watchers, lockHolders, trespassers, haulers, crowds, adapterClients };
 }
 
 /**

@@ -32,6 +32,8 @@ test('a node with fault injection still knows the certificate of each peer', asy
     onPeer: (_socket, certified) => void shown.push(certified),
     onHttp: () => {},
     mayRead: () => false,
+    connect: () => expect.unreachable(),
+    httpClient: () => expect.unreachable(),
   });
   bound[0]?.onPeer(SOCKET, 'n2');
   expect(shown).toEqual(['n2']);

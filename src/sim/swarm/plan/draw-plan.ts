@@ -60,6 +60,11 @@ export interface PlanOptions {
    * @default 'often'; 'never' if `locks` is 'never'
    */
   readonly extras?: 'often' | 'never';
+  /**
+   * `all` adds clients of the HTTP and etcd APIs. It does not change the faults of a seed.
+   * @default 'websocket'
+   */
+  readonly protocols?: Plan['protocols'];
   /** The kinds of faults that the plan may contain. @default all kinds */
   readonly kinds?: readonly HarmKind[];
 }
@@ -151,6 +156,7 @@ export function drawPlan(seed: number, options: PlanOptions = {}): Plan {
     clients,
     watchers: watches === 'never' ? 0 : WATCHERS,
     locks: locks !== 'never',
+    protocols: options.protocols ?? 'websocket',
     // The longest pause between a client's requests. It is scaled so that all clients together (about two on each
     // machine) send about 50 requests a second.
     thinkMsMax: 2 * clients * shape.pick([20, 40, 40, 80]) * (isLight ? LIGHT : 1),

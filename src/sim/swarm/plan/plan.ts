@@ -28,6 +28,8 @@ export interface Plan extends HeavyLoad {
   readonly crowds: number;
   /** Whether the run has clients that use a lock, and one client that tries to write without holding it. */
   readonly locks: boolean;
+  /** With `all`, the run also has clients of the HTTP and etcd APIs. */
+  readonly protocols: 'all' | 'websocket';
   readonly thinkMsMax: number;
   readonly climate: Climate;
   /** Limits of the Raft core. Small replication windows fill quickly, and a small log cache forces reads from disk. */

@@ -36,6 +36,8 @@ export interface Recording {
   broken(error: unknown): void;
 }
 
+type Sender = Pick<Driver, 'call' | 'resolved'>;
+
 interface Call {
   readonly client: string;
   readonly callId: number;
@@ -44,12 +46,12 @@ interface Call {
 
 export class RecordedCaller {
   readonly #name: string;
-  readonly #driver: Driver;
+  readonly #driver: Sender;
   readonly #recording: Recording;
   #lives = 0;
   #open = 0;
 
-  constructor(name: string, driver: Driver, recording: Recording) {
+  constructor(name: string, driver: Sender, recording: Recording) {
     this.#name = name;
     this.#driver = driver;
     this.#recording = recording;

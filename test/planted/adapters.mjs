@@ -1,0 +1,35 @@
+/** Planted bugs in the adapters of HTTP and etcd. @type {readonly import('./bug.mjs').Bug[]} */
+export const ADAPTERS = [
+  {
+    name: 'adapter-etcd-header-ahead-of-records',
+    harm: 'A range that needs several reads has the revision of the last one in its header. A client that watches from there misses changes.',
+    file: 'src/etcd/calls/kv/snapshot.ts',
+    find: 'if (this.revision === 0) this.revision = revision;',
+    replace: 'this.revision = revision;',
+    finder: { test: 'test/unit/etcd/range-header.test.ts' },
+  },
+  {
+    name: 'adapter-etcd-range-always-local',
+    harm: 'Every range is read from the state of one node. A client of etcd does not see a write that was acknowledged before.',
+    file: 'src/etcd/calls/kv/range.ts',
+    find: 'isSerializable: request.serializable',
+    replace: 'isSerializable: true',
+    finder: { simulator: { protocols: 'all', minutes: 0.2 } },
+  },
+  {
+    name: 'adapter-http-condition-dropped',
+    harm: 'A PUT with ifRevision is unconditional. It overwrites the write of another client.',
+    file: 'src/server/http/params.ts',
+    find: "if (modRevision !== null) conditions.push({ type: 'revision', modRevision });",
+    replace: '',
+    finder: { simulator: { protocols: 'all', size: 3, watches: 'never', minutes: 0.2 } },
+  },
+  {
+    name: 'adapter-http-revision-of-creation',
+    harm: "A GET gives a key's first revision as its last one. A conditional write with that revision never succeeds.",
+    file: 'src/server/http/kv.ts',
+    find: "headers['quorate-mod-revision'] = record.modRevision;",
+    replace: "headers['quorate-mod-revision'] = record.createRevision;",
+    finder: { simulator: { protocols: 'all', minutes: 0.2 } },
+  },
+];
