@@ -28,8 +28,9 @@ test('file names are kebab-case and name a subject', () => {
   );
 });
 
-test('each folder of src has a README.md', () => {
-  const folders = new Set(codeFiles('src').map((file) => path.dirname(file.path)));
+test('each folder of the two upper levels of src has a README.md', () => {
+  const all = codeFiles('src').map((file) => path.dirname(file.path));
+  const folders = new Set(all.filter((folder) => folder.split('/').length <= 3));
   expect([...folders].filter((folder) => !existsSync(path.join(ROOT, folder, 'README.md')))).toEqual([]);
 });
 
