@@ -1,8 +1,8 @@
 /**
  * Splits a history into independent groups of keys, which can be checked separately. A history is linearizable if and
  * only if the history of each group is (Herlihy and Wing's locality theorem). Keys are in the same group if one
- * operation, such as a scan or a transaction, uses them together. Keys with the same lease are also in one group,
- * because the lease's expiry deletes them together.
+ * operation, such as a scan or a transaction, uses them together, or if ranges that contain them overlap. Keys with
+ * the same lease are also in one group, because the lease's expiry deletes them together.
  */
 import type { Bytes, Operation, Query } from '../../kv/contract/operation.ts';
 import { rangeOf, touchesOf } from '../../ops/access.ts';
