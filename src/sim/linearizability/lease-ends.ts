@@ -73,7 +73,9 @@ export function grantedBy(call: ClientOperation): bigint | null {
 
 /** Returns the leases to which the operation attaches keys, in both branches of a transaction too. */
 export function attachedLeases(operation: Operation): readonly bigint[] {
-  return partsOf(operation).flatMap((part) => {
-    return 'lease' in part && typeof part.lease === 'bigint' && part.lease !== NO_LEASE ? [part.lease] : [];
-  });
+  const leases: bigint[] = [];
+  for (const part of partsOf(operation)) {
+    if ('lease' in part && typeof part.lease === 'bigint' && part.lease !== NO_LEASE) leases.push(part.lease);
+  }
+  return leases;
 }

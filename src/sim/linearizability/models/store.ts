@@ -215,6 +215,7 @@ class Guesses implements Oracle {
 
   /** Fills in the revisions that this run has revealed. Returns null if they contradict each other. */
   appliedTo(state: State): State | null {
+    if (this.#facts.length === 0) return state;
     let { records } = state;
     for (const { record, field, revision } of this.#facts) {
       const key = bytesText(record.key);
@@ -227,7 +228,7 @@ class Guesses implements Oracle {
         records = records.with(key, { ...current, [name]: revision });
       }
     }
-    return records === state.records ? state : { ...state, records };
+    return { ...state, records };
   }
 
   #guess(): boolean {
@@ -239,34 +240,45 @@ class Guesses implements Oracle {
 
 const BOTH_FIELDS: readonly RevisionField[] = ['createRevision', 'modRevision'];
 
+interface Numbered {
+  readonly state: State;
+  readonly records: readonly KvRecord[];
+  readonly numbers: readonly number[];
+  readonly text: string;
+}
+
 /**
  * Returns a function that gives each state a text, which is equal exactly for states with equal records, leases and
  * fences. The text lists a number for each record, so that its length does not depend on the values.
  */
 function identities(): (state: State) => string {
   const byContent = new Map<string, number>();
-  const byRecord = new WeakMap<KvRecord, number>();
-  const numberOf = (record: KvRecord): number => {
-    let number = byRecord.get(record);
-    if (number !== undefined) return number;
-    const { key, value, createRevision, modRevision, version, lease } = record;
+  const numberOf = ({ key, value, createRevision, modRevision, version, lease }: KvRecord): number => {
     const content = `${modRevision} ${createRevision} ${version} ${lease} ${key.length} ${bytesText(key)}${bytesText(value)}`;
-    number = byContent.get(content) ?? byContent.size;
-    byContent.set(content, number);
-    byRecord.set(record, number);
-    return number;
+    const known = byContent.get(content);
+    if (known !== undefined) return known;
+    byContent.set(content, byContent.size);
+    return byContent.size - 1;
   };
-  // Most calls are reads, which leave the records as they are.
-  let last = { state: EMPTY, text: '||' };
+  // A call changes few records or none, so the text and the numbers of the previous state are reused.
+  let last: Numbered = { state: EMPTY, records: [], numbers: [], text: '||' };
   return (state) => {
-    const { records, leases, fences } = state;
-    if (records === last.state.records && leases === last.state.leases && fences === last.state.fences)
+    const { state: before } = last;
+    if (
+      state.records === before.records &&
+      state.leases === before.leases &&
+      state.fences === before.fences
+    ) {
       return last.text;
-    const leasesText = leases.values().map(({ id, ttlMs }) => `${id}:${ttlMs}`);
-    last = {
-      state,
-      text: `${records.values().map(numberOf).join(' ')}|${leasesText.join(' ')}|${fencesText(state)}`,
-    };
+    }
+    const records = state.records.values();
+    const shift = last.records.length - records.length;
+    const numbers = records.map((record, at) => {
+      const old = last.records[at] === record ? at : Math.max(0, at + shift);
+      return (last.records[old] === record ? last.numbers[old] : undefined) ?? numberOf(record);
+    });
+    const leases = state.leases.values().map(({ id, ttlMs }) => `${id}:${ttlMs}`);
+    last = { state, records, numbers, text: `${numbers.join(' ')}|${leases.join(' ')}|${fencesText(state)}` };
     return last.text;
   };
 }
