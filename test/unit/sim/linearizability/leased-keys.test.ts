@@ -150,10 +150,12 @@ test('a write in a session that was refused because of the session limit counts 
   expect(checkReplay(told, logOf(...opened, inSession(short))).type).toBe('legal');
 });
 
+function logWith(sequence: number): CommittedEntry[] {
+  return logOf(open(9_000), { ...inSession(1n << 20n), sequence });
+}
+
 test('a write that found no room in its session counts as not applied, unless it is the oldest of the session', () => {
   const told = [wrote(1, put('x', '1'), 2)];
-  const logWith = (sequence: number): CommittedEntry[] =>
-    logOf(open(9_000), { ...inSession(1n << 20n), sequence });
   const noRoom = { hadNoRoom: (index: number): boolean => index === 2 };
   expect(checkReplay(told, logWith(2)).type).toBe('legal');
   expect(checkReplay(told, logWith(2), noRoom).type).toBe('illegal');
