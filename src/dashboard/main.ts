@@ -1,19 +1,19 @@
 /** The dashboard's entry point. Polls every node once a second and renders the results. */
+import { readStatus } from '../health/status.ts';
 import { Charts } from './views/charts.ts';
 import { Cluster, type Member } from './data/cluster.ts';
 import { happeningsIn } from './data/events.ts';
 import { happeningsView } from './views/events-view.ts';
 import { startKeysPanel } from './views/keys-panel.ts';
 import { NodeAccess } from './data/node-access.ts';
-import { readReport } from './data/node-report.ts';
 import { linksView, nodesView } from './views/nodes-view.ts';
 import { paint } from './views/paint.ts';
 import { Past } from './data/past.ts';
 import { readPast } from './data/past-report.ts';
 import { reignsIn } from './data/leader-periods.ts';
 import { leadersView, minutesShown, timelineOf } from './views/timeline-view.ts';
-import { judge, type Verdict } from './data/verdict.ts';
-import { troublesView, verdictView } from './views/verdict-view.ts';
+import { verdictOf, type Verdict } from './data/verdict.ts';
+import { findingsView, verdictView } from './views/verdict-view.ts';
 
 const ASK_EVERY_MS = 1_000;
 const HAPPENINGS_SHOWN = 40;
@@ -32,13 +32,15 @@ const asked = new Set<string | null>();
  * until it has responded once.
  */
 async function ask(id: string | null, address: string | null): Promise<void> {
+  const fromMs = Date.now();
   const answer = await nodes.read(address, 'v1/status');
+  const period = { fromMs, untilMs: Date.now() };
   const now = performance.now();
-  const report = 'json' in answer ? readReport(answer.json) : null;
+  const report = 'json' in answer ? readStatus(answer.json) : null;
   const node = report?.id ?? id;
   const isFirst = cluster.home === null;
-  if (report !== null && address === null) cluster.heardHome(report, now);
-  else if (report !== null && id !== null) cluster.heard(id, report, now);
+  if (report !== null && address === null) cluster.heardHome(report, now, period);
+  else if (report !== null && id !== null) cluster.heard(id, report, now, period);
   else cluster.missed(id, 'silence' in answer ? answer.silence : 'refusing', now);
   // The first answer reveals the addresses of the other nodes, so poll them at once.
   if (isFirst && report !== null) askAll();
@@ -73,7 +75,7 @@ function askAll(): void {
 function show(): void {
   const now = performance.now();
   const { members } = cluster;
-  const verdict = judge(members, cluster.silence);
+  const verdict = verdictOf(cluster);
   const { leader, term } = verdict;
   const since = leaderSince(members, verdict, now);
   const present = leader === null || since === null ? null : { leader, term, from: since };
@@ -84,7 +86,7 @@ function show(): void {
   paint(part('name'), [name]);
   identity.hidden = !cluster.needsToken;
   paint(part('verdict'), verdictView(verdict, members, since, now));
-  paint(part('troubles'), troublesView(verdict.troubles));
+  paint(part('findings'), findingsView(verdict.findings));
   paint(part('nodes'), nodesView(members, leader, now));
   paint(part('links'), linksView(members));
   const minutes = minutesShown(past.knownSince, now);

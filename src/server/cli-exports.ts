@@ -3,6 +3,7 @@
  * folder may not import `wire` directly. This file loads neither the SDK nor the node, so that usage errors are printed
  * quickly.
  */
+export { printable, shellWord, UNSEEN } from '../wire/bytes/printable.ts';
 export { DEFAULT_CLIENT_PORT, DEFAULT_TIMEOUT_MS, INIT_MIN_UPTIME_MS, TLS_FILES } from '../wire/defaults.ts';
 export { DEFAULT_ENDPOINTS, formatEndpoint, isSecure, parseEndpoints } from '../wire/names/endpoints.ts';
 export { ERROR_CODES, QuorateError } from '../wire/errors.ts';

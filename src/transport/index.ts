@@ -21,6 +21,7 @@ export { PeerLinks } from './peers/peer-links.ts';
 export type {
   KnownMembers,
   LinkWarning,
+  RejectedPeer,
   PeerAddress,
   PeerLinksHandlers,
   PeerLinksOptions,

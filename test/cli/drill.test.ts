@@ -64,7 +64,7 @@ test('a drill that would cost the cluster its majority is refused by the command
   expect(silent.body).toContain(`${leader.id} is not connected to ${one.id}`);
   const { code, err } = await drill(cluster);
   expect(code).toBe(1);
-  expect(err).toContain(`not reachable: ${one.id}`);
+  expect(err).toMatch(new RegExp(`${one.id} (?:is not reachable|does not answer)`, 'u'));
   one.resume();
   expect(await countOf(cluster, RECORDS), 'nothing was done').toBe(0);
 });

@@ -99,6 +99,8 @@ test(
     expect((await at([n1, n3], 'init')).err).toContain(
       'the lists of peers differ: n1 has n1, n2, n3; n3 has n2, n3',
     );
+    for (const { out } of await Promise.all([at([n1, n3], 'doctor'), at([n2], 'doctor')]))
+      expect(out).toMatch(/^critical\tpeers-differ\t.*n3 (?:has |has the voters |\()n2, n3/u);
 
     await n3.kill9();
     n3.launch();

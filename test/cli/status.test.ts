@@ -24,7 +24,7 @@ test('status --check knows all members, with any endpoints', async () => {
   });
   await last.stop();
   const { code, out, err } = await check(one);
-  expect({ code, err }).toEqual({ code: 7, err: expect.stringContaining(`not reachable: ${last.id}`) });
+  expect({ code, err }).toEqual({ code: 7, err: expect.stringContaining(`${last.id} is not reachable`) });
   expect(out).toContain(`${last.id}\tdown\t`);
   await using unread = new Running(['status', '--check', '--endpoints', one]);
   unread.stopReading();

@@ -88,3 +88,37 @@ test('a client loses its lock and writes nothing if its cluster returns with an 
   await expect(db.lock('y')).rejects.toMatchObject({ code: 'HISTORY_FORKED' });
   expect(await (await cluster.connect()).getMany(['lost', 'next'])).toEqual([undefined, undefined]);
 });
+
+async function doctorAt({ client }: { readonly client: string }): Promise<string> {
+  return (await quorate(['doctor', '--endpoints', client])).out;
+}
+
+test('the doctor names an old node that still runs, although it gets only addresses of the restored cluster', {
+  tags: ['long'],
+}, async () => {
+  await using cluster = await startCluster();
+  const { folder, peers, name } = cluster.backend;
+  const [file, output] = [path.join(folder, 'saved'), path.join(folder, 'restored')];
+  expect(await quorate(['snapshot', 'save', file, '--endpoints', cluster.endpoints])).toMatchObject({
+    code: 0,
+  });
+  const restore = ['snapshot', 'restore', file, '--peers', peers, '--cluster', name, '--output', output];
+  expect(await quorate(restore)).toMatchObject({ code: 0 });
+  // The node in the middle stays: it dials one of the restored nodes, and is dialled by the other.
+  const restored = [cluster.node('n1'), cluster.node('n3')];
+  for (const node of restored) {
+    await cluster.kill9(node);
+    await rm(node.dataDir, { recursive: true });
+    await cp(path.join(output, node.id), node.dataDir, { recursive: true });
+  }
+  await Promise.all(restored.map((node) => node.start()));
+  for (const out of await Promise.all(restored.map(doctorAt))) {
+    expect(out).toMatch(/^critical\ttwo-clusters\tn2\tn2 runs, but belongs to another cluster/u);
+    expect(out).not.toContain('node-gone');
+  }
+  await cluster.kill9(cluster.node('n2'));
+  await waitFor(
+    'n2 is gone',
+    async () => (await doctorAt(cluster.node('n1'))).includes('node-gone\tn2') || undefined,
+  );
+});

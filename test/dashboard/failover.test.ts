@@ -109,7 +109,7 @@ test('when the node that served the page is killed, the page shows the next lead
   await reads(page, 'Serves, but tolerates no further failure', '.headline');
   const next = await cluster.leader();
   await reads(page, `${next.id} has led for`, '.leads');
-  await reads(page, `${old.id} is down`, '#troubles');
+  await reads(page, `${old.id} is not reachable`, '#findings');
   await reads(page, new RegExp(`${next.id} leads after .* without a leader`, 'u'), '#happenings');
 
   await old.start();

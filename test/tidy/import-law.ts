@@ -32,6 +32,8 @@ interface Room {
  *          sim
  *           |
  *          cli      (and server, client)
+ *
+ * `health` uses only `wire`, and is used by `cli` and `dashboard`.
  */
 export const LAW: Readonly<Record<string, Room>> = {
   raft: { uses: [], knows: [], packages: [], node: false },
@@ -53,7 +55,8 @@ export const LAW: Readonly<Record<string, Room>> = {
       'msgpack/unpack-no-eval.d.ts': { packages: ['msgpackr'], node: false },
     },
   },
-  dashboard: { uses: [], knows: ['client', 'wire'], packages: ['uplot'], node: false },
+  health: { uses: ['wire'], knows: [], packages: ['valibot'], node: false },
+  dashboard: { uses: ['health'], knows: ['client', 'wire'], packages: ['uplot'], node: false },
   api: { uses: ['wire'], knows: ['kv'], packages: [], node: false },
   etcd: { uses: ['wire', 'api'], knows: ['kv', 'transport'], packages: ['protobufjs'], node: true },
   server: {
@@ -69,7 +72,7 @@ export const LAW: Readonly<Record<string, Room>> = {
     node: true,
   },
   cli: {
-    uses: ['client', 'server', 'sim'],
+    uses: ['client', 'server', 'sim', 'health'],
     knows: [],
     packages: [
       'commander',

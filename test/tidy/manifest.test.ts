@@ -38,6 +38,7 @@ test('the package says what it needs and ships only what runs or is read', () =>
   expect(manifest['files']).toEqual([
     'dist',
     '!dist/cli',
+    '!dist/health',
     'cluster',
     'docs',
     '!docs/benchmarks/results.json',

@@ -1,9 +1,10 @@
 /** Sends `init` to one of the endpoints, after it has checked that none of them belongs to a cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
+import { differentPeers, peersOf } from '../../health/clusters.ts';
 import { DEFAULT_ENDPOINTS, formatEndpoint, parseEndpoints, QuorateError } from '../../server/cli-exports.ts';
 import type { Reach } from './http-request.ts';
-import { type Answer, askNode, bodyOf, type KnownStatus } from './status.ts';
+import { type Answer, askNode, bodyOf } from './status.ts';
 
 const resultSchema = v.pipe(
   v.string(),
@@ -92,18 +93,15 @@ function targetOf({ endpoints }: Reach, answers: readonly Answer[]): string | Qu
     .join(', ');
   // Prefer a node that will refuse: it has heard of a cluster, or it denies this caller. It then gives the reason.
   const refusing =
-    open.find(({ status }) => status.awaitsInit !== true) ??
+    open.find(({ status }) => !status.awaitsInit) ??
     silent.find(({ error }) => error === 'PERMISSION_DENIED');
   if (refusing !== undefined) return refusing.client;
   const [first] = open;
   if (first === undefined) return new QuorateError('UNAVAILABLE', `no node answers (tried ${tried})`);
-  const other = open.find(({ status }) => peersOf(status) !== peersOf(first.status));
-  if (other !== undefined) {
-    const lists = [first, other].map(({ status }) => `${status.id} has ${peersOf(status)}`).join('; ');
+  const difference = differentPeers(open.map(({ status }) => status));
+  if (difference !== null) {
     const details = { hint: 'start all nodes with the same --peers, and repeat init' };
-    return new QuorateError('NOT_FOUNDED', `no cluster was founded: the lists of peers differ: ${lists}`, {
-      details,
-    });
+    return new QuorateError('NOT_FOUNDED', `no cluster was founded: ${difference}`, { details });
   }
   // More endpoints than peers suggest that the cluster has grown since `--peers` was written.
   if (endpoints !== DEFAULT_ENDPOINTS && silent.length > 0 && answers.length > first.status.members.length) {
@@ -113,11 +111,4 @@ function targetOf({ endpoints }: Reach, answers: readonly Answer[]): string | Qu
     return new QuorateError('UNAVAILABLE', message, { details: { hint } });
   }
   return first.client;
-}
-
-function peersOf({ members }: KnownStatus): string {
-  return members
-    .map(({ id }) => id)
-    .toSorted()
-    .join(', ');
 }

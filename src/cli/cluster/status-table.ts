@@ -1,34 +1,16 @@
-/**
- * Prints the nodes of a cluster as a table. Below the table, it prints the reason for each node that is not serving.
- */
-import { stateOf } from './status.ts';
-import type { ClusterReport, KnownStatus, NodeReport } from './status.ts';
+/** Prints the nodes of a cluster as a table, then the reason for each node that is not serving, then the findings. */
+import type { Finding } from '../../health/causes.ts';
+import { freeOf, sizeOf } from '../../health/figures.ts';
+import { type ClusterReport, type NodeReport, stateOf } from '../../health/report.ts';
+import { isShort, type KnownStatus } from '../../health/status.ts';
+import { findingLines } from './finding-lines.ts';
 import { type Column, fittingColumns } from '../terminal/columns.ts';
 import { paint } from '../terminal/failure.ts';
 import type { Output, Shown } from '../terminal/output.ts';
 
-const KIB = 1_024;
-const MIB = 1_024 * KIB;
-const GIB = 1_024 * MIB;
-
-/** Formats a node's free disk space, rounded down; `-` if it is unknown. */
-export function freeOf({ freeBytes }: Pick<KnownStatus, 'freeBytes'>): string {
-  return freeBytes === null ? '-' : sizeOf(freeBytes);
-}
-
-export function sizeOf(bytes: number): string {
-  if (bytes < MIB) return `${Math.floor(bytes / KIB)} KiB`;
-  if (bytes < GIB) return `${Math.floor(bytes / MIB)} MiB`;
-  return `${Math.floor(bytes / GIB)} GiB`;
-}
-
 /** Formats the size of a node's values in memory, followed by the size of those that are only on disk, if any. */
 function valuesOf({ values: { memoryBytes, coldBytes } }: KnownStatus): string {
   return coldBytes === 0 ? sizeOf(memoryBytes) : `${sizeOf(memoryBytes)} + ${sizeOf(coldBytes)} on disk`;
-}
-
-export function isShort({ id, shortOfSpace }: Pick<KnownStatus, 'id' | 'shortOfSpace'>): boolean {
-  return shortOfSpace.includes(id);
 }
 
 const COLUMNS: readonly Column[] = [
@@ -44,7 +26,11 @@ const COLUMNS: readonly Column[] = [
   { name: 'CLIENT' },
 ];
 
-export async function showStatus(out: Output, report: ClusterReport): Promise<void> {
+export async function showStatus(
+  out: Output,
+  report: ClusterReport,
+  findings: readonly Finding[],
+): Promise<void> {
   const { nodes } = report;
   const rows = nodes.map((node) => nodeForms(node, stateOf(report, node), out.color));
   const places = fittingColumns(
@@ -64,6 +50,7 @@ export async function showStatus(out: Output, report: ClusterReport): Promise<vo
     const reason = reasonOf(node);
     if (reason !== null) await out.write(`${node.id}: ${reason}\n`);
   }
+  if (findings.length > 0) await out.write(`\n${findingLines(findings, out.color).join('\n')}\n`);
 }
 
 /** Returns why a node is unreachable or not serving yet; null if it serves or gives no reason. */

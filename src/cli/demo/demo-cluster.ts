@@ -1,7 +1,7 @@
 /** The nodes of a demo cluster. */
 import { foundCluster } from '../cluster/found-cluster.ts';
 import { askCluster } from '../cluster/status.ts';
-import type { ClusterReport } from '../cluster/status.ts';
+import type { ClusterReport } from '../../health/report.ts';
 import { variableOf } from '../../server/config/names.ts';
 import {
   CLIENT_MEMORY_BYTES,

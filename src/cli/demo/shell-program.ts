@@ -1,7 +1,8 @@
 /** The commands of the demo's shell: the client commands of the command line, and some that control the demo. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
-import { diagnose, showDiagnosis } from '../doctor/doctor.ts';
+import { diagnose } from '../../health/diagnose.ts';
+import { confirmedDiagnosis, showDiagnosis } from '../doctor/doctor.ts';
 import { showStatus } from '../cluster/status-table.ts';
 import { addOutputFlag, outputFor } from '../command/client-session.ts';
 import type { ClientFlags } from '../command/client-session.ts';
@@ -86,7 +87,8 @@ function addStatus(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('status'))
     .summary('show the leader and the progress of all nodes')
     .action(async (_flags: object, command: Command) => {
-      await showStatus(outputOf(command, context), await context.cluster.report());
+      const report = await context.cluster.report();
+      await showStatus(outputOf(command, context), report, diagnose(report).findings);
     });
 }
 
@@ -94,7 +96,7 @@ function addDoctor(program: Command, context: ShellContext): void {
   addOutputFlag(program.command('doctor'))
     .summary('find problems of the cluster, with the command to fix each')
     .action(async (_flags: object, command: Command) => {
-      const diagnosis = await diagnose(() => context.cluster.report(), pause);
+      const diagnosis = await confirmedDiagnosis(() => context.cluster.report(), pause);
       await showDiagnosis(outputOf(command, context), diagnosis);
     });
 }

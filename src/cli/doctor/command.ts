@@ -23,13 +23,13 @@ export function addDoctor(parent: Command, io: Io, ends: (code: ExitCode) => voi
     )
     .action(async (_flags: object, command: Command) => {
       const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const [{ askEveryNode }, { diagnose, showDiagnosis }, { isAlarm }] = await Promise.all([
+      const [{ askEveryNode }, { confirmedDiagnosis, showDiagnosis }, { isAlarm }] = await Promise.all([
         import('../cluster/status.ts'),
         import('./doctor.ts'),
-        import('./causes.ts'),
+        import('../../health/causes.ts'),
       ]);
       const nodeTimeoutMs = Math.min(timeoutMs, NODE_TIMEOUT_MS);
-      const diagnosis = await diagnose(() => askEveryNode(reach, nodeTimeoutMs), setTimeout);
+      const diagnosis = await confirmedDiagnosis(() => askEveryNode(reach, nodeTimeoutMs), setTimeout);
       await showDiagnosis(out, diagnosis);
       if (diagnosis.findings.some(isAlarm)) ends(EXIT.unhealthy);
     });

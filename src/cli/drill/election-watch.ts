@@ -1,7 +1,7 @@
 /** Watches how the other nodes replace the failed leader. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { askNode } from '../cluster/status.ts';
-import type { ClusterReport } from '../cluster/status.ts';
+import type { ClusterReport } from '../../health/report.ts';
 import type { Reach } from '../cluster/http-request.ts';
 
 const EVERY_MS = 10;

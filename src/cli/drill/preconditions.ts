@@ -1,8 +1,8 @@
 /** Checks whether the cluster can survive a drill, as far as its status shows. The leader makes its own check too. */
 import { QuorateError } from '../../server/cli-exports.ts';
-import { unhealthy } from '../cluster/health.ts';
-import { votersIn } from '../cluster/status.ts';
-import type { ClusterReport, NodeReport } from '../cluster/status.ts';
+import { unhealthy } from '../../health/diagnose.ts';
+import { votersIn } from '../../health/report.ts';
+import type { ClusterReport, NodeReport } from '../../health/report.ts';
 
 /** A node that is more entries behind than this prevents a drill. Normal replication lag is far smaller. */
 const ENTRIES_BEHIND_MAX = 1_000;

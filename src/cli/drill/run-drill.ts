@@ -7,9 +7,9 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { unhealthy } from '../cluster/health.ts';
+import { unhealthy } from '../../health/diagnose.ts';
 import { askCluster } from '../cluster/status.ts';
-import type { ClusterReport, NodeReport } from '../cluster/status.ts';
+import type { ClusterReport, NodeReport } from '../../health/report.ts';
 import { EXIT } from '../terminal/exit-codes.ts';
 import type { Reach } from '../cluster/http-request.ts';
 import { felt, gapBefore } from './client-impact.ts';

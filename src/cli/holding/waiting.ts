@@ -4,7 +4,7 @@
  */
 import { setInterval } from 'node:timers/promises';
 import type { Writable } from 'node:stream';
-import { refusesWrites } from '../cluster/health.ts';
+import { refusesWrites } from '../../health/diagnose.ts';
 import { askCluster } from '../cluster/status.ts';
 import { toQuorateError } from '../terminal/failure.ts';
 import type { Reach } from '../cluster/http-request.ts';

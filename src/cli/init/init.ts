@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { askEndpoints, foundCluster } from '../cluster/found-cluster.ts';
 import type { Reach } from '../cluster/http-request.ts';
-import type { KnownStatus } from '../cluster/status.ts';
+import type { KnownStatus } from '../../health/status.ts';
 import type { Io } from '../terminal/io.ts';
 import type { Output } from '../terminal/output.ts';
 

@@ -1,7 +1,7 @@
 /** `snapshot save`: downloads a snapshot from one of the nodes. */
 import { QuorateError } from '../../server/cli-exports.ts';
 import { askCluster } from '../cluster/status.ts';
-import type { ClusterReport } from '../cluster/status.ts';
+import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
 import type { Reach } from '../cluster/http-request.ts';
 import { download } from './download.ts';

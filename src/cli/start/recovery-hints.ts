@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import type { NodeSettings } from '../../server/config/settings.ts';
 import { formatEndpoint, type QuorateError } from '../../server/cli-exports.ts';
-import { shellWord } from '../terminal/bytes-text.ts';
+import { shellWord } from '../../server/cli-exports.ts';
 import { withHint } from '../terminal/failure.ts';
 
 /**

@@ -12,8 +12,9 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
   return addClientFlags(parent.command('status'))
     .summary('show the state of all nodes')
     .description(
-      'Show the state of every member, even if the cluster has no quorum. Exit code 0 if at least one node ' +
-        'answers, 5 if none does, 7 if the nodes belong to different clusters. One endpoint that answers is enough to find the others.',
+      'Show the state of every member and the findings of quorate doctor, even if the cluster has no quorum. ' +
+        'Exit code 0 if at least one node answers, 5 if none does, 7 if the nodes belong to different clusters. ' +
+        'One endpoint that answers is enough to find the others.',
     )
     .addOption(
       flag(
@@ -27,18 +28,21 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
     )
     .action(async (_flags: object, command: Command) => {
       const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const [{ askEveryNode }, { unhealthy }, { showStatus }, { twoClusters }] = await Promise.all([
+      const [{ askEveryNode }, { diagnose, unhealthy }, { showStatus }, { twoClusters }] = await Promise.all([
         import('../cluster/status.ts'),
-        import('../cluster/health.ts'),
+        import('../../health/diagnose.ts'),
         import('../cluster/status-table.ts'),
-        import('../cluster/two-clusters.ts'),
+        import('../../health/clusters.ts'),
       ]);
       const report = await askEveryNode(reach, Math.min(timeoutMs, NODE_TIMEOUT_MS));
-      await showStatus(out, report);
-      const complaint = unhealthy(report);
-      if (complaint !== null) io.stderr.write(`unhealthy: ${complaint}\n`);
+      const { findings, failedChecks } = diagnose(report);
+      await showStatus(out, report, findings);
+      if (failedChecks.length === 0) return;
+      // A table is followed by the findings, so their names are enough here.
+      const causes = [...new Set(failedChecks.map(({ cause }) => cause))];
+      io.stderr.write(`unhealthy: ${out.format === 'table' ? causes.join(', ') : unhealthy(report)}\n`);
       const isStrict =
         command.opts<{ check?: boolean }>().check === true || twoClusters(report.nodes) !== null;
-      if (complaint !== null && isStrict) ends(EXIT.unhealthy);
+      if (isStrict) ends(EXIT.unhealthy);
     });
 }

@@ -18,8 +18,8 @@ export function addTop(parent: Command, io: Io, ends: (code: ExitCode) => void):
     .summary('show the load of all nodes, live')
     .description(
       "Show each node's lag in entries, requests per second, median and 99th percentile latency, median log sync " +
-        'time, event loop utilization and memory, followed by recent leader changes. On a terminal, the screen ' +
-        'refreshes until q or Ctrl-C. Otherwise each refresh prints one line per node, or one object with -o json.',
+        'time, event loop utilization and memory, followed by the findings of quorate doctor and recent leader ' +
+        'changes. On a terminal, the screen refreshes until q or Ctrl-C. Otherwise each refresh prints one line per node, or one object with -o json.',
     )
     .addOption(callFlag('--every <TIME>', 'refresh interval; default 1s', duration))
     .addOption(callFlag('--limit <N>', 'stop after this many refreshes', wholeNumber(1)))

@@ -1,8 +1,9 @@
 /** Formats one screen of `quorate top`. */
 import { type Column, fittingColumns } from '../terminal/columns.ts';
-import { duration } from '../doctor/figures.ts';
+import { duration, sizeOf } from '../../health/figures.ts';
+import { findingLines } from '../cluster/finding-lines.ts';
 import { paint } from '../terminal/failure.ts';
-import { paintedState, sizeOf } from '../cluster/status-table.ts';
+import { paintedState } from '../cluster/status-table.ts';
 import { columnWidths, tableLine } from '../terminal/table.ts';
 import type { Figures, LeaderChange, NodeFigures } from './look.ts';
 
@@ -26,7 +27,7 @@ export interface Style {
 }
 
 export function frameOf(figures: Figures, { color, width }: Style): readonly string[] {
-  const { cluster, leader, term, revision, keys, nodes, leaderChanges } = figures;
+  const { cluster, leader, term, revision, keys, nodes, findings, leaderChanges } = figures;
   const voters = nodes.filter(({ hasVote }) => hasVote);
   const up = voters.filter(({ state }) => state !== 'down').length;
   const leads = leader === null ? paint(color, 'red', 'no leader') : `${leader} leads term ${term}`;
@@ -41,6 +42,7 @@ export function frameOf(figures: Figures, { color, width }: Style): readonly str
     '',
     paint(color, 'bold', tableLine(head, widths)),
     ...lines.map((cells) => tableLine(cells, widths)),
+    ...(findings.length === 0 ? [] : ['', ...findingLines(findings, color)]),
     ...(leaderChanges.length === 0
       ? []
       : ['', paint(color, 'bold', 'LEADERS'), ...leaderChanges.map(changeLine)]),

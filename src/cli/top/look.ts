@@ -1,7 +1,8 @@
 /** Polls the status and metrics of all nodes for `quorate top`, and computes rates from two consecutive polls. */
-import * as v from 'valibot';
-import { askCluster, bodyOf, stateOf, votersIn } from '../cluster/status.ts';
-import type { ClusterReport, NodeReport } from '../cluster/status.ts';
+import type { Finding } from '../../health/causes.ts';
+import { diagnose } from '../../health/diagnose.ts';
+import { type ClusterReport, type NodeReport, stateOf, statusesOf, votersIn } from '../../health/report.ts';
+import { askCluster, bodyOf } from '../cluster/status.ts';
 import type { Reach } from '../cluster/http-request.ts';
 import { type Counters, countersIn, type Rates, ratesBetween } from './counters.ts';
 
@@ -71,23 +72,17 @@ export interface Figures {
   readonly readsPerSecond: number;
   readonly writesPerSecond: number;
   readonly nodes: readonly NodeFigures[];
+  readonly findings: readonly Finding[];
   /** The latest changes of leader, newest first. */
   readonly leaderChanges: readonly LeaderChange[];
 }
 
-const moreSchema = v.object({
-  recent: v.optional(v.object({ syncs: v.object({ count: v.number(), medianMs: v.number() }) })),
-  leaderChanges: v.optional(
-    v.array(v.object({ leader: v.string(), term: v.number(), msAgo: v.number(), withoutMs: v.number() })),
-    [],
-  ),
-});
-
 const CHANGES_MAX = 5;
 
 export function figuresOf(now: Look, before: Look | null): Figures {
-  const { nodes, leader, term } = now.report;
-  const statuses = nodes.flatMap(({ status }) => (status === null ? [] : [status]));
+  const { nodes, term } = now.report;
+  const { leader, findings } = diagnose(now.report);
+  const statuses = statusesOf(nodes);
   const committed = Math.max(0, ...statuses.map(({ commitIndex }) => commitIndex));
   const voters = new Set(votersIn(now.report));
   const figures = nodes.map((node) => {
@@ -105,6 +100,7 @@ export function figuresOf(now: Look, before: Look | null): Figures {
     readsPerSecond: sum(({ readsPerSecond }) => readsPerSecond),
     writesPerSecond: sum(({ writesPerSecond }) => writesPerSecond),
     nodes: figures,
+    findings,
     leaderChanges: changesIn(nodes),
   };
 }
@@ -118,7 +114,7 @@ function nodeFigures(
   if (status === null) return { id, client, lag: null, rates: null, syncMs: null, memoryBytes: null };
   const counters = now.counters.get(id);
   const earlier = before?.counters.get(id);
-  const syncs = v.parse(moreSchema, status).recent?.syncs;
+  const syncs = status.recent?.syncs;
   return {
     id,
     client,
@@ -137,7 +133,7 @@ function changesIn(nodes: readonly NodeReport[]): readonly LeaderChange[] {
   const byTerm = new Map<number, LeaderChange>();
   for (const { status } of nodes) {
     if (status === null) continue;
-    for (const change of v.parse(moreSchema, status).leaderChanges) {
+    for (const change of status.leaderChanges) {
       const known = byTerm.get(change.term);
       if (known === undefined || known.withoutMs < change.withoutMs) byTerm.set(change.term, change);
     }

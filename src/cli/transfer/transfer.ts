@@ -1,9 +1,9 @@
 /** `transfer`: makes another node the leader, without failing any call. */
 import * as v from 'valibot';
 import { QuorateError } from '../../server/cli-exports.ts';
-import { refusesWrites, unhealthy } from '../cluster/health.ts';
+import { refusesWrites, unhealthy } from '../../health/diagnose.ts';
 import { bodyOf } from '../cluster/status.ts';
-import type { ClusterReport } from '../cluster/status.ts';
+import type { ClusterReport } from '../../health/report.ts';
 import type { Output } from '../terminal/output.ts';
 import type { Reach } from '../cluster/http-request.ts';
 

@@ -1,41 +1,50 @@
-/**
- * Combines the status reports of all nodes into one view of the cluster. A node that the page cannot reach is not
- * necessarily down: the browser may be unable to resolve its host name. Such a node counts as running if other nodes
- * report a connection to it.
- */
-import { isLinked, type MemberReport, type NodeReport } from './node-report.ts';
+/** Keeps the latest status of each member, from which `src/health` derives the findings that the page shows. */
+import { clusterReportOf, membersIn, NO_ANSWER } from '../../health/report.ts';
+import type { ClusterReport, NodeReport } from '../../health/report.ts';
+import { isLinked, type KnownStatus } from '../../health/status.ts';
 
 /**
- * Why the page has no status from a node. `silent`: the node does not respond. `refusing`: the node responds, but
- * refuses the page's request. `locked`: the node requires a valid access token.
+ * Why the page has no status from a node. `silent`: the connection fails. `late`: the node does not respond in time.
+ * `refusing`: the node responds, but refuses the page's request. `locked`: the node requires a valid access token.
  */
-export type Silence = 'silent' | 'refusing' | 'locked';
+export type Silence = 'silent' | 'late' | 'refusing' | 'locked';
 
-export interface Member extends Pick<MemberReport, 'role'> {
+const ERRORS: Readonly<Record<Silence, string>> = {
+  silent: 'the browser cannot connect',
+  late: NO_ANSWER,
+  refusing: 'the request of this page is rejected',
+  locked: 'the access token is rejected',
+};
+
+export interface Member {
   readonly id: string;
+  /** `voter`, `learner` (no vote yet) or `leaving` (its removal is in progress). */
+  readonly role: string;
   /** The member's client address as HOST:PORT; empty while it is unknown. */
   readonly address: string;
   /** The latest status from this member, however old; null if it has never answered. */
-  readonly report: NodeReport | null;
-  /** `hidden`: the member runs, but the page cannot read its status. `unknown`: its first answer is still pending. */
+  readonly report: KnownStatus | null;
+  /**
+   * `hidden`: the member runs, but the page cannot read its status, for example because the browser cannot resolve its
+   * host name. `unknown`: its first answer is still pending.
+   */
   readonly condition: 'answers' | 'hidden' | 'down' | 'unknown';
   /** When the member last started or stopped responding to the page, as a `performance.now()` time. */
   readonly since: number;
-  /** The ids of the nodes that report a connection to this member. Only nodes that respond to the page are included. */
-  readonly linkedBy: readonly string[];
   /**
    * The number of committed entries that the member has not applied. Entries committed within the last `ON_THE_WAY_MS`
    * are not counted. To hide short spikes, this is the smaller of the values from the member's last two reports.
    */
   readonly behind: number;
-  /** Set while a node of another cluster answers at the member's address: the id of that cluster. */
-  readonly otherClusterId?: string | undefined;
 }
 
 interface Contact {
+  /** When the request for `report` was sent and answered, by the time of day. */
+  asked?: NodeReport['asked'];
+  /** Set while a node of another cluster answers at the member's address: the id of that cluster. */
   otherClusterId?: string | undefined;
   address: string;
-  report: NodeReport | null;
+  report: KnownStatus | null;
   silence: Silence | null;
   /** The number of requests in a row without an answer. */
   misses: number;
@@ -57,43 +66,39 @@ export class Cluster {
   readonly #commits: { readonly at: number; readonly index: number }[] = [];
   /** The id of the home node, which served the page; null until that node has answered a status request. */
   #home: string | null = null;
-  /** The cluster id of the home node; empty while it has none. */
-  #clusterId = '';
+  /** The cluster id of the home node; null while it has none. */
+  #clusterId: string | null = null;
   #silence: Silence | null = null;
 
   get home(): string | null {
     return this.#home;
   }
 
-  /**
-   * Why the last status request to the node that served this page failed. It is set only until that node answers for
-   * the first time, and explains why the dashboard is still empty. Null if no request has failed.
-   */
+  /** Why the last status request to the node that served this page failed; null if it did not. */
   get silence(): Silence | null {
-    return this.#silence;
+    return this.#home === null ? this.#silence : (this.#contacts.get(this.#home)?.silence ?? null);
   }
 
   /** Whether the node that served the page refuses its access token, which may have been valid earlier. */
   get needsToken(): boolean {
-    const silence = this.#home === null ? this.#silence : this.#contacts.get(this.#home)?.silence;
-    return silence === 'locked';
+    return this.silence === 'locked';
   }
 
   /** Records a status from the node that served the page, and thereby learns that node's id. */
-  heardHome(report: NodeReport, now: number): void {
+  heardHome(report: KnownStatus, now: number, asked?: NodeReport['asked']): void {
     this.#home = report.id;
     this.#clusterId = report.clusterId;
     this.#silence = null;
-    this.heard(report.id, report, now);
+    this.heard(report.id, report, now, asked);
   }
 
   /** Whether the status comes from another cluster than that of the home node. */
-  isForeign({ clusterId }: NodeReport): boolean {
-    return clusterId !== '' && this.#clusterId !== '' && clusterId !== this.#clusterId;
+  isForeign({ clusterId }: KnownStatus): boolean {
+    return clusterId !== null && this.#clusterId !== null && clusterId !== this.#clusterId;
   }
 
-  heard(id: string, report: NodeReport, now: number): void {
-    if (this.isForeign(report)) return this.missed(id, 'silent', now, report.clusterId);
+  heard(id: string, report: KnownStatus, now: number, asked?: NodeReport['asked']): void {
+    if (this.isForeign(report)) return this.missed(id, 'refusing', now, report.clusterId ?? undefined);
     for (const member of report.members) this.#learn(member.id, member.client, now);
     const contact = this.#contacts.get(id);
     if (contact === undefined) return;
@@ -102,6 +107,7 @@ export class Cluster {
     contact.otherClusterId = undefined;
     contact.misses = 0;
     contact.report = report;
+    contact.asked = asked;
     const lacks = Math.max(0, this.#committedBefore(now - ON_THE_WAY_MS) - report.appliedIndex);
     contact.behind = Math.min(lacks, contact.lacked);
     contact.lacked = lacks;
@@ -145,15 +151,34 @@ export class Cluster {
       .toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
   }
 
-  /**
-   * The member list of the responding node with the highest applied index. If no node responds, the last reports of all
-   * nodes are used instead.
-   */
-  get #inForce(): readonly MemberReport[] {
-    const heard = [...this.#contacts.values()].filter(({ report }) => report !== null);
-    const present = heard.filter(({ silence }) => silence === null);
-    const reports = (present.length === 0 ? heard : present).flatMap(({ report }) => report ?? []);
-    return reports.toSorted((a, b) => b.appliedIndex - a.appliedIndex)[0]?.members ?? [];
+  /** The input of `diagnose`: what the page knows about each current member. */
+  get report(): ClusterReport {
+    const nodes = this.members.map(({ id, address, report, condition }): NodeReport => {
+      const { silence = null, asked, otherClusterId } = this.#contacts.get(id) ?? {};
+      const node = { id, client: address, asked, otherClusterId };
+      if (condition === 'answers') return { ...node, status: report, error: null };
+      if (condition === 'unknown') return { ...node, status: null, error: null };
+      const error = silence === null ? 'its address is unknown' : ERRORS[silence];
+      return { ...node, status: null, error, isRunning: isResponse(silence) };
+    });
+    // The node that served the page may be no member any more, and still report a fork.
+    const home = this.#home === null ? undefined : this.#contacts.get(this.#home);
+    const status = home?.silence === null ? home.report : null;
+    if (status === null || nodes.some(({ id }) => id === status.id)) return clusterReportOf(nodes);
+    return clusterReportOf([...nodes, { id: status.id, client: home?.address ?? '', status, error: null }]);
+  }
+
+  /** The member list that the responding nodes report. If no node responds, their last reports are used instead. */
+  get #inForce(): Readonly<KnownStatus['members']> {
+    const heard = [...this.#contacts].filter(([, { report }]) => report !== null);
+    const present = heard.filter(([, { silence }]) => silence === null);
+    const nodes = (present.length === 0 ? heard : present).map(([id, { address, report }]) => ({
+      id,
+      client: address,
+      status: report,
+      error: null,
+    }));
+    return membersIn(clusterReportOf(nodes));
   }
 
   #learn(id: string, client: string, now: number): void {
@@ -176,23 +201,28 @@ export class Cluster {
     role: string,
     { address, report, silence, misses, since, behind, otherClusterId }: Contact,
   ): Member {
-    const linkedBy = [...this.#contacts].flatMap(([other, contact]) =>
-      other !== id && contact.silence === null && isLinked(contact.report, id) ? [other] : [],
+    const others = [...this.#contacts].flatMap(([other, contact]) =>
+      other !== id && contact.silence === null ? (contact.report ?? []) : [],
     );
-    return { id, role, address, report, since, behind, linkedBy, otherClusterId, condition: conditionOf() };
+    const isConnected = others.some((status) => isLinked(status, id));
+    const isRejected = others.some(({ rejectedPeers }) => rejectedPeers.some(({ peer }) => peer === id));
+    return { id, role, address, report, since, behind, condition: conditionOf() };
 
     function conditionOf(): Member['condition'] {
       // After a single failed poll, treat the node as busy rather than down if other nodes are still connected to it.
-      const isBusy = misses === 1 && linkedBy.length > 0;
+      const isBusy = misses === 1 && isConnected && otherClusterId === undefined;
       if ((silence === null || isBusy) && report !== null) return 'answers';
       if (silence === null && address !== '') return 'unknown';
-      // A node that does not respond, or has no known address, counts as running if another node is connected to it.
-      const isSilent = silence === 'silent' || silence === null;
-      return linkedBy.length > 0 || !isSilent ? 'hidden' : 'down';
+      // A node that does not respond, or has no known address, counts as running if another node is in contact with it.
+      return isConnected || isRejected || isResponse(silence) ? 'hidden' : 'down';
     }
   }
 
   #committedBefore(time: number): number {
     return this.#commits.reduce((most, { at, index }) => (at <= time ? Math.max(most, index) : most), 0);
   }
+}
+
+function isResponse(silence: Silence | null): boolean {
+  return silence === 'refusing' || silence === 'locked';
 }

@@ -28,11 +28,6 @@ export function count(number: number): string {
   return number.toLocaleString('en');
 }
 
-/** Formats a count with its noun: `1 node`, `2 nodes`. */
-export function many(number: number, one: string, more = `${one}s`): string {
-  return `${count(number)} ${number === 1 ? one : more}`;
-}
-
 /** Formats a size in the largest binary unit, rounded down: `3 GiB`. */
 export function bytes(number: number): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, number)) / 10));

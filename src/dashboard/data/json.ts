@@ -17,7 +17,3 @@ export function textOf(value: unknown): string {
 export function numberOf(value: unknown): number | null {
   return typeof value === 'number' ? value : null;
 }
-
-export function textsOf(value: unknown): readonly string[] {
-  return listOf(value).map(textOf);
-}

@@ -31,7 +31,8 @@ export class NodeAccess {
       const json: unknown = await response.json();
       if (response.ok) return { json };
       return { silence: LOCKED.has(fieldsOf(json)['code']) ? 'locked' : 'refusing' };
-    } catch {
+    } catch (error) {
+      if (error instanceof Error && error.name === 'TimeoutError') return { silence: 'late' };
       return { silence: (await isThere(address)) ? 'refusing' : 'silent' };
     }
   }

@@ -1,5 +1,5 @@
+import { isLinked, type KnownStatus } from '../../health/status.ts';
 import type { Member } from '../data/cluster.ts';
-import { isLinked, type NodeReport } from '../data/node-report.ts';
 import { el, type Tree, type TreeElement } from './tree.ts';
 import { bytes, count, duration } from '../data/format.ts';
 
@@ -66,14 +66,11 @@ function stateOf(
   if (id === leader) return { kind: 'leader', name: 'Leader' };
   if (condition === 'hidden') return { kind: 'plain', name: 'Running' };
   if (condition === 'unknown' || report === null) return { kind: 'plain', name: 'Asking' };
-  return { kind: isWell(report) ? 'plain' : 'warn', name: nameOf(report) };
+  const name = nameOf(report);
+  return { kind: name === 'Follower' ? 'plain' : 'warn', name };
 }
 
-function isWell({ phase, isBehind, leader }: NodeReport): boolean {
-  return phase === 'serving' && !isBehind && leader !== null;
-}
-
-function nameOf({ phase, isBehind, leader }: NodeReport): string {
+function nameOf({ phase, isBehind, leader }: KnownStatus): string {
   if (phase !== 'serving') return capitalised(phase);
   if (leader === null) return 'No leader';
   return isBehind ? 'Catching up' : 'Follower';
@@ -101,7 +98,7 @@ export function linksView(members: readonly Member[]): readonly Tree[] {
 function linkCell(from: Member, to: Member): TreeElement {
   if (from.id === to.id) return el('td', { class: 'self' });
   const [kind, sign, words] =
-    from.condition !== 'answers'
+    from.condition !== 'answers' || from.report === null
       ? ['unknown', '·', 'unknown']
       : isLinked(from.report, to.id)
         ? ['up', '✓', 'linked']

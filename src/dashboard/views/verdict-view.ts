@@ -1,10 +1,12 @@
+import { CAUSES, type Finding, isAlarm, type Level } from '../../health/causes.ts';
 import type { Member } from '../data/cluster.ts';
 import { el, type Tree, type TreeElement } from './tree.ts';
-import type { Tone, Trouble, Verdict } from '../data/verdict.ts';
+import type { Tone, Verdict } from '../data/verdict.ts';
 import { duration } from '../data/format.ts';
 
 /** The symbol for each severity, so that severity is not shown by colour alone. */
 const SIGNS: Readonly<Record<Tone | 'note', string>> = { good: '✓', warn: '!', bad: '✕', note: 'i' };
+const STYLES: Readonly<Record<Level, Tone | 'note'>> = { critical: 'bad', warning: 'warn', note: 'note' };
 
 /** Returns the summary at the top of the page. `leaderSince` is when the leader took over; null if that is unknown. */
 export function verdictView(
@@ -29,21 +31,24 @@ export function verdictView(
   ];
 }
 
-function pip({ id, role, condition }: Member, { leader, troubles }: Verdict): TreeElement {
-  const isTroubled = troubles.some(({ node, tone }) => node === id && tone !== 'note');
+function pip({ id, role, condition }: Member, { leader, findings }: Verdict): TreeElement {
+  const isTroubled = findings.some((finding) => finding.nodes.includes(id) && isAlarm(finding));
   const isWorse = condition === 'answers' && isTroubled;
   // Draw non-voting members in a pale colour, by reusing the CSS class `unknown`.
   const state = role === 'voter' ? condition : 'unknown';
   return el('li', { class: id === leader ? 'leader' : isWorse ? 'troubled' : state }, id);
 }
 
-export function troublesView(troubles: readonly Trouble[]): readonly Tree[] {
-  return troubles.map(({ tone, node, text }) =>
-    el(
+export function findingsView(findings: readonly Finding[]): readonly Tree[] {
+  return findings.map(({ cause, what, command }, place) => {
+    const style = STYLES[CAUSES[cause].level];
+    // Consecutive findings with the same command show it only once, below the last of them.
+    const remedy = findings[place + 1]?.command === command ? [] : [el('code', {}, command)];
+    return el(
       'li',
-      { class: tone },
-      el('span', { class: `sign ${tone}`, 'aria-hidden': 'true' }, SIGNS[tone]),
-      el('span', {}, el('b', {}, node), ` ${text}`),
-    ),
-  );
+      { class: style, 'data-cause': cause },
+      el('span', { class: `sign ${style}`, 'aria-hidden': 'true' }, SIGNS[style]),
+      el('span', {}, what, ...remedy),
+    );
+  });
 }

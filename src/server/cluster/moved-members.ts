@@ -13,7 +13,7 @@ import type { MemberId } from '../../raft/contract/types.ts';
 import { parseEndpoint } from '../../wire/names/endpoints.ts';
 import { nameOf } from '../../wire/names/member-id.ts';
 import type { PlaceWanted } from '../../wire/messages/peer-protocol.ts';
-import { isLoopback } from '../config/resolve.ts';
+import { isLoopback } from '../../wire/names/networks.ts';
 
 interface Heard {
   readonly question: PlaceWanted;

@@ -4,7 +4,7 @@ import type { MembershipAt } from '../../raft/contract/membership.ts';
 import type { LogOutline, MemberId, Millis } from '../../raft/contract/types.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Forked, Identity } from '../../storage/index.ts';
-import { type LinkWarning, PeerLinks } from '../../transport/index.ts';
+import { type LinkWarning, PeerLinks, type RejectedPeer } from '../../transport/index.ts';
 import type { FrameSocket, PeerAddress } from '../../transport/index.ts';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { memberId, nameOf } from '../../wire/names/member-id.ts';
@@ -168,6 +168,10 @@ export class Peers {
   /** One sentence for each setting that differs between this node and a connected peer. */
   get settingsDiffer(): readonly string[] {
     return this.#links.settingsDiffer;
+  }
+
+  get rejectedPeers(): readonly RejectedPeer[] {
+    return this.#links.rejectedPeers;
   }
 
   /** A status message that says what this node is waiting for while it is not a member yet. */

@@ -4,6 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import { formatEndpoint } from '../../wire/names/endpoints.ts';
 import { QuorateError } from '../../wire/errors.ts';
+import { isLoopback } from '../../wire/names/networks.ts';
 import type { HostPort, NodeLimits, NodeSettings, PeerAddress } from './settings.ts';
 import { GivenSettings } from './sources.ts';
 import type { EffectiveSetting, SettingsFile, SettingsInput, Source } from './sources.ts';
@@ -214,11 +215,6 @@ function refuseOpenAddress(key: string, address: HostPort): void {
       'use TLS (quorate certs makes the certificates, --tls DIR), or listen on 127.0.0.1; ' +
       '--insecure allows it in a network where every machine is trusted',
   });
-}
-
-/** Returns true for loopback addresses and `localhost`. Any other host name may resolve to another machine. */
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }
 
 function invalid(message: string, details: { readonly hint?: string } = {}): QuorateError {

@@ -36,7 +36,7 @@ export interface StatusSources {
   /** null until the data directory is open. */
   readonly peers: Pick<
     Peers,
-    'linked' | 'clientOf' | 'forks' | 'members' | 'founding' | 'settingsDiffer'
+    'linked' | 'clientOf' | 'forks' | 'members' | 'founding' | 'settingsDiffer' | 'rejectedPeers'
   > | null;
   readonly recentEvents: Pick<RecentEvents, 'links' | 'leaders'>;
   readonly connections: number;
@@ -104,6 +104,7 @@ export function describeNode(sources: StatusSources): NodeStatus {
     leaderChanges: sources.recentEvents.leaders.changes(now),
     settings: sharedSettings(settings),
     settingsDiffer: sources.peers?.settingsDiffer ?? [],
+    rejectedPeers: sources.peers?.rejectedPeers ?? [],
     contested: sources.recentEvents.links.contested(now),
     forks: sources.peers?.forks.list ?? [],
     insecure: settings.insecure,
@@ -163,6 +164,7 @@ type ConsensusStatus = Pick<
   | 'commitIndex'
   | 'appliedIndex'
   | 'snapshotIndex'
+  | 'membersIndex'
   | 'isBehind'
   | 'hasVote'
   | 'revision'
@@ -186,6 +188,7 @@ function consensusStatus(core: NodeCore | null, now: Millis): ConsensusStatus {
     durableIndex: raft?.durableIndex ?? 0,
     appliedIndex: machine?.appliedIndex ?? 0,
     snapshotIndex: core?.snapshotIndex ?? 0,
+    membersIndex: core?.raft.membershipAt(raft?.committed ?? 0).index ?? 0,
     revision: machine?.revision ?? 0,
     clusterTimeMs: machine?.clusterTimeMs ?? 0,
     keyCount: machine?.keyCount ?? 0,

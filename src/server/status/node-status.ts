@@ -1,6 +1,7 @@
 import type { TableUse } from '../../kv/tables/caller-shares.ts';
 import type { ValueStatus } from '../../kv/rows/value-blocks.ts';
 import type { Role } from '../../raft/contract/io.ts';
+import type { RejectedPeer } from '../../transport/index.ts';
 import { type ScrubStatus } from '../integrity/scrubber.ts';
 import type { ComparisonStatus } from '../integrity/state-guard.ts';
 import type { LeaderChange } from '../events/leader-reports.ts';
@@ -98,6 +99,8 @@ export interface NodeStatus {
   readonly connections: number;
   /** The newest membership that this node knows to be committed. `GET /v1/members` first asks the leader. */
   readonly members: readonly MemberStatus[];
+  /** The log index of the newest committed membership; 0 if it is the first one, or if the node has no log yet. */
+  readonly membersIndex: number;
   /** The names that `member add` has allowed to join, and that have not joined yet. */
   readonly invited: readonly string[];
   /** Statistics of recent timings, each over the last 32 samples that are at most a minute old. */
@@ -113,6 +116,8 @@ export interface NodeStatus {
   readonly settings: Readonly<Record<string, string>>;
   /** The settings that differ between this node and another one, by name. */
   readonly settingsDiffer: readonly string[];
+  /** The members whose handshake was rejected in the last seconds, for example because they belong to another cluster. */
+  readonly rejectedPeers: readonly RejectedPeer[];
   /** The node ids that two processes use at once. This happens when a process runs on a copy of a data directory. */
   readonly contested: readonly string[];
   /** The nodes that are known to have another history than this one. Anything in this list needs an operator. */

@@ -88,6 +88,11 @@ export interface LinkWarning {
   readonly message: string;
 }
 
+/** A member with which no connection opens, because one of the two nodes rejects the other's handshake. */
+export interface RejectedPeer extends Pick<LinkWarning, 'code' | 'message'> {
+  readonly peer: string;
+}
+
 export interface PeerStats {
   readonly id: string;
   readonly up: boolean;

@@ -23,6 +23,7 @@ import type {
   PeerLinksHandlers,
   PeerLinksOptions,
   PeerLinksStats,
+  RejectedPeer,
 } from './peer-links-io.ts';
 import { contested, foreign, legible, WarningFilter } from './warnings.ts';
 
@@ -37,6 +38,8 @@ interface Slot {
   lastDown: LinkEnd | null;
   /** How often the peer has replaced a live connection with a new one. Reset every `CONTEST_WINDOW_HEARTBEATS`. */
   contests: number;
+  /** The last handshake with this peer that one of the two sides rejected. */
+  rejected: { readonly at: number; readonly warning: LinkWarning } | null;
 }
 
 /**
@@ -48,6 +51,8 @@ const CONTESTS_MAX = 2;
 const CONTEST_WINDOW_HEARTBEATS = 40;
 const CLOSE_BOUND_MS = 1_000;
 const LEAVING_HEARTBEATS = 20;
+/** How long a rejected handshake is reported. A peer that still runs is rejected again several times a second. */
+const REJECTION_HOLDS_MS = 3_000;
 
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
@@ -182,6 +187,16 @@ export class PeerLinks {
     return [...this.#slots.values()].flatMap(({ link }) => link?.settingsDiffer ?? []);
   }
 
+  /** The members whose handshake with this node was just rejected, by either side. */
+  get rejectedPeers(): readonly RejectedPeer[] {
+    const since = this.#clock.now() - REJECTION_HOLDS_MS;
+    return [...this.#slots.values()].flatMap(({ id, rejected }) =>
+      rejected === null || rejected.at < since
+        ? []
+        : [{ peer: id, code: rejected.warning.code, message: rejected.warning.message }],
+    );
+  }
+
   stats(): PeerLinksStats {
     const peers = [...this.#slots.values()].map(({ id, dialler, link, downs, lastDown }) => ({
       id,
@@ -232,7 +247,16 @@ export class PeerLinks {
       onForeign: (address: Endpoint, reason: string) => this.#warn(foreign(id, address, reason)),
     };
     const dialler = dials(self.nodeId, id) ? new Dialler(options, addresses, handlers) : null;
-    const slot: Slot = { id, dialler, link: null, leaving: null, downs: 0, lastDown: null, contests: 0 };
+    const slot: Slot = {
+      id,
+      dialler,
+      link: null,
+      leaving: null,
+      downs: 0,
+      lastDown: null,
+      contests: 0,
+      rejected: null,
+    };
     return slot;
   }
 
@@ -326,6 +350,9 @@ export class PeerLinks {
 
   #warn(said: LinkWarning): void {
     const warning = legible(said);
+    const slot = said.peer === null ? undefined : this.#slots.get(said.peer);
+    if (slot !== undefined && (said.kind === 'refused' || said.kind === 'refusedByPeer'))
+      slot.rejected = { at: this.#clock.now(), warning };
     if (this.#state === 'closed' || !this.#warnings.passes(warning, this.#clock.now())) return;
     this.#handlers.onWarning(warning);
   }

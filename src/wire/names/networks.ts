@@ -21,3 +21,8 @@ export function networkOf(address: string): string {
   const groups = [...front, ...Array.from({ length: GROUPS - given }, () => '0'), ...back];
   return `${groups.slice(0, NETWORK_GROUPS).join(':')}::/64`;
 }
+
+/** Returns true for loopback addresses and `localhost`. Any other host name may resolve to another machine. */
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
+}

@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { refusesWrites, unhealthy } from '../../../src/cli/cluster/health.ts';
+import { diagnose, refusesWrites, unhealthy } from '../../../src/health/diagnose.ts';
 import { reportOf } from '../../../src/cli/cluster/status.ts';
-import type { ClusterReport, KnownStatus } from '../../../src/cli/cluster/status.ts';
+import type { ClusterReport } from '../../../src/health/report.ts';
+import type { KnownStatus } from '../../../src/health/status.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import { showStatus } from '../../../src/cli/cluster/status-table.ts';
+import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 
 const MIB = 1_024 * 1_024;
@@ -11,31 +13,14 @@ const MIB = 1_024 * 1_024;
 /** The report of three healthy nodes with n1 as the leader, with the given changes for each. */
 function report(...states: readonly Partial<KnownStatus>[]): ClusterReport {
   const nodes = ['n1', 'n2', 'n3'].map((id, place) => {
-    const status: KnownStatus = {
-      id,
-      phase: 'serving',
-      waitingFor: '',
-      cluster: 'test',
-      clusterId: 'c',
-      role: place === 0 ? 'leader' : 'follower',
+    const values = { memoryBytes: 3 * MIB, coldBytes: 0 };
+    const status = knownStatus(id, {
       term: 1,
-      leader: 'n1',
-      commitIndex: 7,
-      appliedIndex: 7,
-      revision: 5,
-      keyCount: 3,
       freeBytes: 80_000 * MIB,
-      shortOfSpace: [],
-      shortOfMemory: [],
-      heap: null,
-      refusesGrowth: false,
-      contested: [],
-      forks: [],
-      values: { memoryBytes: 3 * MIB, coldBytes: 0 },
-      integrity: { undecided: null, damaged: [] },
-      members: [],
+      reserveBytes: 256 * MIB,
+      values,
       ...states[place],
-    };
+    });
     return { id, client: `127.0.0.1:74${place}0`, status, error: null };
   });
   return { nodes, leader: 'n1', term: 1 };
@@ -44,7 +29,7 @@ function report(...states: readonly Partial<KnownStatus>[]): ClusterReport {
 /** Returns the table as it is shown on a terminal. */
 async function table(columns: number, of: ClusterReport): Promise<readonly string[]> {
   const io = fakeIo({ columns });
-  await showStatus(new Output(io.stdout, { format: 'table', color: false, lines: true }), of);
+  await showStatus(new Output(io.stdout, { format: 'table', color: false, lines: true }), of, []);
   return io.said.out().trimEnd().split('\n');
 }
 
@@ -73,7 +58,11 @@ function heard(
 /** Returns a column of the table with its heading. */
 async function column(place: number, ...states: readonly Partial<KnownStatus>[]): Promise<unknown> {
   const io = fakeIo();
-  await showStatus(new Output(io.stdout, { format: 'table', color: false, lines: true }), report(...states));
+  await showStatus(
+    new Output(io.stdout, { format: 'table', color: false, lines: true }),
+    report(...states),
+    [],
+  );
   const lines = io.said.out().trimEnd().split('\n');
   return lines.map((line) => line.split(/ {2,}/u)[place]);
 }
@@ -94,27 +83,29 @@ describe('the status of a cluster', () => {
   test('shows damage that a node has found on its disk', () => {
     const damaged = ['the log at index 5', 'snapshot 9-0000000a'];
     expect(unhealthy(report({}, { integrity: { undecided: null, damaged } }))).toBe(
-      'damaged on disk and being replaced: n2 (the log at index 5, snapshot 9-0000000a)',
+      'n2 is replacing damaged data: the log at index 5, snapshot 9-0000000a. Check whether the disk is failing',
     );
   });
 
   test('is healthy only if no disk is short of space, and shows when writes are refused', () => {
     expect(unhealthy(report())).toBeNull();
     const short = { shortOfSpace: ['n2', 'n3'], freeBytes: 120 * MIB };
-    expect(unhealthy(report({}, short))).toBe('short of disk space: n2 (120 MiB left)');
-    expect(unhealthy(report({ refusesGrowth: true }, short, short))).toBe(
-      'short of disk space: n2 (120 MiB left), n3 (120 MiB left); writes that grow the store are refused',
+    expect(unhealthy(report({}, short))).toBe(
+      'the disk of n2 has 120 MiB left, less than its reserve of 256 MiB',
+    );
+    expect(unhealthy(report({ refusesGrowth: true }, short, short))).toContain(
+      'writes that grow the store are refused: disks are full, n2 (120 MiB left), n3 (120 MiB left)',
     );
   });
 
   test('is not healthy while two processes run with the same node id', () => {
     expect(unhealthy(report({ contested: ['n3'] }, { contested: ['n3'] }))).toBe(
-      'two processes run as n3: stop one of them',
+      'two processes run as n3, one of them with a copy of its data: stop one of them',
     );
   });
 
   test('is not healthy while a member is down, whatever its address is', () => {
-    expect(unhealthy(heard(['n1', 'n2'], []))).toBe('not reachable: n3');
+    expect(unhealthy(heard(['n1', 'n2'], []))).toContain('n3 is not reachable');
     expect(heard(['n1', 'n2'], ['a:1']).nodes[2]).toMatchObject({ id: 'n3', client: 'a:1' });
     expect(heard(['n1'], ['a:1', 'b:1']).nodes[2]).toMatchObject({
       id: 'n3',
@@ -125,15 +116,13 @@ describe('the status of a cluster', () => {
 
   test('is not healthy while the replacement of a lost data directory is still a learner', () => {
     const members = membersFor('n1').map((member) => Object.assign(member, { linked: member.id !== 'n3' }));
-    expect(unhealthy(report({ members }))).toBe(
-      'running, but not connected to the leader as a voter yet: n3',
-    );
+    expect(unhealthy(report({ members }))).toBe('n1 leads, but n3 is not connected to it as a voter');
   });
 
   test('is not healthy while a running member does not know that its vote is committed', () => {
     const members = membersFor('n1');
     expect(unhealthy(report({ members }, {}, { hasVote: false }))).toBe(
-      'joining or leaving, and without a vote: n3',
+      'n3 is fetching its data from the others: it has no vote yet, so keep the other nodes running',
     );
   });
 
@@ -169,15 +158,18 @@ describe('the status of a cluster', () => {
   test('says why writes are refused: a full disk or no leader', () => {
     expect(refusesWrites(report({}, { leader: null }))).toBeNull();
     const full = { shortOfSpace: ['n1'], freeBytes: 2 * MIB, refusesGrowth: true };
-    expect(refusesWrites(report(full))).toContain('n1 (2 MiB left); writes that grow the store are refused');
+    expect(refusesWrites(report(full))).toContain(
+      'writes that grow the store are refused: disks are full, n1 (2 MiB left)',
+    );
     const lonely = heard(['n2'], [], null);
-    const why = 'there is no leader; not reachable: n1, n3';
-    expect([refusesWrites(lonely), unhealthy(lonely)]).toEqual([why, why]);
+    expect(refusesWrites(lonely)).toMatch(/^there is no leader/u);
+    expect(unhealthy(lonely)).toMatch(/^there is no leader.*; n1 is not reachable.*; n3 is not reachable/u);
   });
 
   test('shows a leader that exists but cannot be reached from here', () => {
     const outside = heard(['n2'], []);
-    expect(unhealthy(outside)).toBe('not reachable from this machine: n1 (the leader), n3');
+    expect(unhealthy(outside)).toMatch(/^n1 is not reachable from here.*; n3 is not reachable from here/u);
+    expect(diagnose(outside).leader).toBe('n1');
     expect(refusesWrites(outside)).toBeNull();
   });
 
@@ -196,6 +188,6 @@ describe('the status of a cluster', () => {
 
   test('is not healthy while nodes have different states at one index and no state has a majority', () => {
     const undecided = 'the nodes have different states at index 7 (n1, n2), and none has a majority';
-    expect(unhealthy(report({ integrity: { undecided, damaged: [] } }))).toBe(`CORRUPT: ${undecided}`);
+    expect(unhealthy(report({ integrity: { undecided, damaged: [] } }))).toBe(undecided);
   });
 });

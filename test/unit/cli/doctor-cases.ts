@@ -1,5 +1,7 @@
 import { reportOf } from '../../../src/cli/cluster/status.ts';
-import type { ClusterReport, KnownStatus } from '../../../src/cli/cluster/status.ts';
+import type { ClusterReport } from '../../../src/health/report.ts';
+import type { KnownStatus } from '../../../src/health/status.ts';
+import { knownStatus } from '../../support/known-status.ts';
 
 export const IDS = ['n1', 'n2', 'n3'];
 export const HOUR_MS = 3_600_000;
@@ -14,19 +16,12 @@ function memberOf(id: string): KnownStatus['members'][number] {
   return { id, peer: `${host}:7401`, client: `${host}:7400`, linked: true, role: 'voter' };
 }
 
-/** The status of a healthy node with n1 as the leader. */
-function healthy(id: string, ids: readonly string[]): KnownStatus {
+/** What a healthy node of these tests reports beyond `knownStatus`. */
+function healthy(ids: readonly string[]): Change {
   const wakes = { count: 100, medianMs: 1, slowestMs: 20 };
   return {
-    id,
     version: '1.2.0',
-    phase: 'serving',
-    waitingFor: '',
     cluster: 'prod',
-    clusterId: 'c',
-    role: id === 'n1' ? 'leader' : 'follower',
-    term: 4,
-    leader: 'n1',
     commitIndex: 70_000,
     appliedIndex: 70_000,
     isBehind: false,
@@ -34,14 +29,6 @@ function healthy(id: string, ids: readonly string[]): KnownStatus {
     keyCount: 3,
     freeBytes: 80 * GIB,
     reserveBytes: GIB / 4,
-    shortOfSpace: [],
-    shortOfMemory: [],
-    heap: null,
-    refusesGrowth: false,
-    contested: [],
-    forks: [],
-    values: { memoryBytes: 0, coldBytes: 0 },
-    integrity: { undecided: null, damaged: [] },
     members: ids.map(memberOf),
     recent: { syncs: { count: 100, medianMs: 2, slowestMs: 90 }, wakes },
     tables: tablesWith({}),
@@ -69,7 +56,7 @@ export function clusterOf(changes: Readonly<Record<string, Change | string>> = {
     const change = changes[id] ?? {};
     const { client } = memberOf(id);
     if (typeof change === 'string') return { client, status: null, error: change };
-    return { client, status: { ...healthy(id, ids), ...change }, error: null, asked: ASKED };
+    return { client, status: knownStatus(id, { ...healthy(ids), ...change }), error: null, asked: ASKED };
   });
   return reportOf(answers, new Map(ids.map((id) => [memberOf(id).client, id])));
 }

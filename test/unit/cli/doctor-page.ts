@@ -1,11 +1,16 @@
-import { CAUSES } from '../../../src/cli/doctor/causes.ts';
-import { duration } from '../../../src/cli/doctor/figures.ts';
-import { THRESHOLD_TABLE } from '../../../src/cli/doctor/thresholds.ts';
+import { CAUSES } from '../../../src/health/causes.ts';
+import { duration } from '../../../src/health/figures.ts';
+import { THRESHOLD_TABLE } from '../../../src/health/thresholds.ts';
 import { markdownTable } from '../../support/markdown-table.ts';
 
 /** Generates docs/doctor.md. Its text is here, and its tables come from the code. */
 export function doctorPage(): string {
-  const causes = Object.entries(CAUSES).map(([name, { level, meaning }]) => [`\`${name}\``, level, meaning]);
+  const causes = Object.entries(CAUSES).map(([name, { level, check = '', meaning }]) => [
+    `\`${name}\``,
+    level,
+    check,
+    meaning,
+  ]);
   const thresholds = Object.values(THRESHOLD_TABLE).map(({ what, value, unit, why }) => [
     what,
     unit === 'ms' ? duration(value) : `${value} ${unit}`,
@@ -13,7 +18,7 @@ export function doctorPage(): string {
   ]);
   return [
     ABOUT,
-    markdownTable(['cause', 'level', 'meaning'], causes),
+    markdownTable(['cause', 'level', '`status --check`', 'meaning'], causes),
     THRESHOLDS,
     markdownTable(['what', 'from', 'why'], thresholds),
   ].join('\n');
@@ -35,12 +40,16 @@ The exit code is 7 if there is a \`critical\` problem or a \`warning\`, which ne
 \`quorate doctor && ./restart-the-next-node.sh\` only continues with a healthy cluster. \`-o json\` prints one object per line, with
 \`level\`, \`cause\`, \`nodes\`, \`what\` and \`command\`. The names of causes are stable, their descriptions are not.
 
-This page is generated from \`src/cli/doctor\`, and a test compares them. To update it:
+\`quorate status\`, \`quorate top\` and the dashboard show the same findings, as they are at that moment; \`doctor\` leaves out those that
+pass within a second. \`quorate status --check\` asks a narrower question: is the cluster whole, so that the next node may be taken
+down? It exits with 7 for the causes that the table marks.
+
+This page is generated from \`src/health\`, and a test compares them. To update it:
 \`npx vitest run --project unit test/unit/cli/doctor.test.ts -u\`.
 `;
 
 const THRESHOLDS = `## Thresholds
 
-A problem is only reported if two consecutive checks find it. The nodes' own measurements are of the last minute, and of
+\`doctor\` reports a problem only if two consecutive checks find it. The nodes' own measurements are of the last minute, and of
 at most 32 values.
 `;

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { NO_ANSWER } from '../../../src/cli/cluster/status.ts';
-import type { ClusterReport } from '../../../src/cli/cluster/status.ts';
-import { CAUSES, type Cause, isAlarm, worstFirst } from '../../../src/cli/doctor/causes.ts';
-import { diagnose, examine, showDiagnosis } from '../../../src/cli/doctor/doctor.ts';
+import { NO_ANSWER } from '../../../src/health/report.ts';
+import type { ClusterReport } from '../../../src/health/report.ts';
+import { CAUSES, type Cause, type Finding, isAlarm, worstFirst } from '../../../src/health/causes.ts';
+import { diagnose } from '../../../src/health/diagnose.ts';
+import { confirmedDiagnosis, showDiagnosis } from '../../../src/cli/doctor/doctor.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
 import {
   type Change,
@@ -46,6 +47,10 @@ function onHosts(...hosts: readonly string[]): Case {
   return all({ members });
 }
 
+function examine(report: ClusterReport): readonly Finding[] {
+  return diagnose(report).findings;
+}
+
 /** What there is to say, in order. */
 function causesIn(changes: Case, ids = IDS): readonly string[] {
   return examine(clusterOf(changes, ids)).map(({ cause, nodes }) => [cause, ...nodes].join(' '));
@@ -67,6 +72,14 @@ function fencedOff(msAgo: number): Change {
   return { prefix: 'jobs/', caller: 'address:10.0.0.7', msAgo };
 }
 
+function rejects(code: string): Change {
+  return { rejectedPeers: [{ peer: 'n3', code, message: 'the reason' }] };
+}
+
+const STALLED = {
+  members: IDS.map((id) => ({ id, client: '', peer: `${id}:7401`, isStalled: id === 'n2' })),
+};
+const LONE = { ...partsOf({ n3: 'voter' }), role: 'leader', leader: 'n3', term: 2 };
 const HERE = ['127.0.0.1', '127.0.0.1', '127.0.0.1'];
 const LOST = withoutLinksTo('n3');
 const ALONE = { ...withoutLinksTo('n2', 'n3'), role: 'follower', leader: null };
@@ -92,7 +105,58 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       'a node that recovers',
       { n2: { phase: 'recovering', waitingFor: 'its state differs from that of n1, n3' } },
       ['quorum-at-risk n2', 'node-recovering n2'],
-      { n2: { phase: 'stopping' } },
+      {},
+    ],
+    [
+      'an old copy that leads alone, under the name of a member',
+      { ...all({ membersIndex: 8 }), n3: { ...LONE, membersIndex: 0 } },
+      ['two-clusters n1 n2 n3'],
+      all({ membersIndex: 8 }),
+    ],
+    ['a node that stops', { n2: { phase: 'stopping' } }, ['node-not-serving n2'], {}],
+    ['a node without a leader', { n3: { leader: null } }, ['quorum-at-risk n3', 'node-cut-off n3'], {}],
+    [
+      'a node of the old cluster that only the handshake shows',
+      { n1: { ...LOST, ...rejects('WRONG_CLUSTER') }, n2: LOST, n3: GONE },
+      ['two-clusters n3', 'quorum-at-risk n3'],
+      // n3 has been started on its restored directory.
+      { n1: rejects('WRONG_CLUSTER') },
+    ],
+    [
+      'a node with a setting that the others reject',
+      { n1: { ...LOST, ...rejects('CONFIG_INVALID') }, n2: LOST, n3: GONE },
+      ['quorum-at-risk n3', 'node-cut-off n3'],
+      {},
+    ],
+    [
+      'empty nodes with different peers',
+      { ...all(EMPTY), n3: { ...EMPTY, ...partsOf({ n2: 'voter', n3: 'voter' }) } },
+      ['peers-differ', 'not-founded n1 n2 n3'],
+      {},
+    ],
+    [
+      'empty nodes that reject the peers of a node out of our reach',
+      { n1: EMPTY, n2: { ...EMPTY, ...LOST, ...rejects('WRONG_CLUSTER') }, n3: GONE },
+      ['peers-differ', 'not-founded n1 n2'],
+      {},
+    ],
+    [
+      'a node that stores no more entries',
+      { n1: STALLED, n2: { appliedIndex: 69_995 } },
+      ['quorum-at-risk n2', 'node-behind n2'],
+      { n2: { appliedIndex: 69_995 } },
+    ],
+    [
+      'full disks out of our reach',
+      { n1: { shortOfSpace: ['n2', 'n3'], refusesGrowth: true }, n2: GONE, n3: GONE },
+      ['disk-full n2 n3', 'node-out-of-reach n2', 'node-out-of-reach n3'],
+      {},
+    ],
+    [
+      'a setting that differs out of our reach',
+      { n1: { settingsDiffer: ['keyBytesMax is 1024 on n1 and 4096 on n3'] }, n3: GONE },
+      ['settings-differ', 'node-out-of-reach n3'],
+      {},
     ],
     [
       'a node that does not come up',
@@ -112,7 +176,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
       ['quorum-at-risk n2', 'node-recovering n2'],
       {},
     ],
-    ['a node that fetches a snapshot', { n2: { isBehind: true } }, ['node-behind n2'], {}],
+    [
+      'a node that fetches a snapshot',
+      { n2: { isBehind: true } },
+      ['quorum-at-risk n2', 'node-behind n2'],
+      {},
+    ],
     [
       'two states',
       { n1: { integrity: { undecided: 'n2 differs at 7', damaged: [] } } },
@@ -300,9 +369,17 @@ describe('the doctor reports no failure for learners, leaving nodes and removed 
       ['node-joining n4'],
     ],
     ['a learner that is silent', { ...leader({ ...voters, n4: 'learner' }), n4: GONE }, ['node-joining n4']],
-    ['a dead node that leaves', { ...leader({ ...voters, n4: 'leaving' }), n4: GONE }, []],
+    ['a dead node that leaves', { ...leader({ ...voters, n4: 'leaving' }), n4: GONE }, ['node-leaving n4']],
     ['a dead node that has left', { ...leader(voters), n4: GONE }, []],
     ['a node that has left, and has not ended', { ...leader(voters), n4: { leader: null } }, []],
+    [
+      'a node that is no member, and has stopped because of a fork',
+      {
+        ...leader(voters),
+        n4: { phase: 'forked', forks: [{ stopped: 'n4', message: 'forked at index 7' }] },
+      },
+      ['history-forked n4'],
+    ],
     [
       'two of four, with two learners',
       leader({ n1: 'voter', n2: 'voter', n3: 'learner', n4: 'learner' }),
@@ -370,7 +447,7 @@ async function diagnosed(...looks: readonly ClusterReport[]) {
     pauses.push(ms);
     return Promise.resolve();
   };
-  const { findings } = await diagnose(look, pause);
+  const { findings } = await confirmedDiagnosis(look, pause);
   return { causes: findings.map(({ cause }) => cause), pauses, looks: next };
 }
 
@@ -390,7 +467,7 @@ describe('the doctor', () => {
   test('reports only problems that two successive checks have found', async () => {
     expect(await diagnosed(cut, well)).toEqual({ causes: [], pauses: [1_000], looks: 2 });
     expect(await diagnosed(cut, cut)).toMatchObject({ causes: ['link-one-way'], looks: 2 });
-    const behind = clusterOf({ n2: { isBehind: true } });
+    const behind = clusterOf({ n2: { appliedIndex: 60_000 } });
     expect(await diagnosed(cut, behind, well)).toMatchObject({ causes: [], looks: 3 });
     expect(await diagnosed(cut, behind, behind)).toMatchObject({ causes: ['node-behind'], looks: 3 });
   });
@@ -408,7 +485,7 @@ async function printed(format: 'table' | 'json' | 'raw', changes: Case): Promise
   const io = fakeIo();
   const report = clusterOf(changes);
   const out = new Output(io.stdout, { format, color: false, lines: true });
-  await showDiagnosis(out, { report, findings: examine(report) });
+  await showDiagnosis(out, { report, ...diagnose(report) });
   return io.said.out();
 }
 

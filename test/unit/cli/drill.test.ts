@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ClusterReport, KnownStatus } from '../../../src/cli/cluster/status.ts';
+import type { ClusterReport } from '../../../src/health/report.ts';
+import type { KnownStatus } from '../../../src/health/status.ts';
 import { felt, gapBefore } from '../../../src/cli/drill/client-impact.ts';
 import type { Call } from '../../../src/cli/drill/client-impact.ts';
 import { reliability } from '../../../src/cli/drill/failovers.ts';
@@ -9,6 +10,7 @@ import { summed } from '../../../src/cli/drill/records.ts';
 import type { DrillRecord } from '../../../src/cli/drill/records.ts';
 import { agoOf, showReport } from '../../../src/cli/drill/show.ts';
 import { Output } from '../../../src/cli/terminal/output.ts';
+import { knownStatus } from '../../support/known-status.ts';
 import { fakeIo } from './fake-io.ts';
 
 /** Calls that each began 10 ms before their answer. */
@@ -148,31 +150,7 @@ test.each([
 });
 
 function status(id: string, but: Partial<KnownStatus>): KnownStatus {
-  return {
-    id,
-    phase: 'serving',
-    waitingFor: '',
-    cluster: 'test',
-    clusterId: 'c',
-    role: id === 'n1' ? 'leader' : 'follower',
-    term: 3,
-    leader: 'n1',
-    commitIndex: 9_000,
-    appliedIndex: 9_000,
-    revision: 9_000,
-    keyCount: 1,
-    freeBytes: null,
-    shortOfSpace: [],
-    shortOfMemory: [],
-    heap: null,
-    refusesGrowth: false,
-    contested: [],
-    forks: [],
-    values: { memoryBytes: 0, coldBytes: 0 },
-    integrity: { undecided: null, damaged: [] },
-    members: [],
-    ...but,
-  };
+  return knownStatus(id, { term: 3, commitIndex: 9_000, appliedIndex: 9_000, ...but });
 }
 
 function cluster(
@@ -190,7 +168,7 @@ function cluster(
 test.each<[string, ClusterReport, RegExp | null]>([
   ['whole', cluster(3), null],
   ['of two', cluster(2), /a cluster of 2 does not tolerate the loss of one node/],
-  ['without a node', cluster(5, { n4: null }), /not reachable: n4/],
+  ['without a node', cluster(5, { n4: null }), /n4 is not reachable/],
   ['of which a node is behind', cluster(3, { n2: { appliedIndex: 7_999 } }), /not caught up: n2/],
   [
     'of which a node recovers',
@@ -198,7 +176,11 @@ test.each<[string, ClusterReport, RegExp | null]>([
     /n3 is recovering/,
   ],
   ['that does not agree', cluster(3, { n3: { leader: 'n2' } }), /n3 follows n2/],
-  ['that is short of space', cluster(3, { n3: { shortOfSpace: ['n3'] } }), /short of disk space/],
+  [
+    'that is short of space',
+    cluster(3, { n3: { shortOfSpace: ['n3'] } }),
+    /the disk of n3 has .* less than its reserve/,
+  ],
 ])(
   'a drill is allowed only on a healthy cluster, and a refusal gives the reason: %s',
   (_which, report, words) => {

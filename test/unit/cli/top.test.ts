@@ -87,7 +87,7 @@ const FIGURES = figuresOf(
 );
 
 describe('a frame', () => {
-  test('has a line for each node, one for the total, and the recent leaders', () => {
+  test('has a line for each node, one for the total, the findings, and the recent leaders', () => {
     expect(frameOf(FIGURES, { color: false, width: 120 })).toEqual([
       'prod  2 of 3 nodes up, n1 leads term 4, revision 50000, 3 keys',
       '',
@@ -96,6 +96,9 @@ describe('a frame', () => {
       'n2    follower  10   1        0         ≤1      ≤1      2        0 %   90 MiB  10.0.0.2:7400',
       'n3    down      -    -        -         -       -       -        -     -       10.0.0.3:7400',
       'all                  3        2',
+      '',
+      'note      n3 is not reachable from here at 10.0.0.3:7400 (ECONNREFUSED), but it runs: it is connected to n1, n2',
+      '          curl -v https://10.0.0.3:7400/livez',
       '',
       'LEADERS',
       'n1 took over 5 s ago, term 4, after 31 ms without a leader',

@@ -1,6 +1,7 @@
 /** The answers of the nodes of a three-node cluster to `/v1/status`, as the page reads them. */
 import { Cluster } from '../../../src/dashboard/data/cluster.ts';
-import { readReport, type NodeReport } from '../../../src/dashboard/data/node-report.ts';
+import type { KnownStatus } from '../../../src/health/status.ts';
+import { knownStatus } from '../../support/known-status.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
 
@@ -10,31 +11,24 @@ const IDS = ['n1', 'n2', 'n3'];
  */
 export function reportOf(
   id: string,
-  change: Partial<NodeReport> = {},
+  change: Partial<KnownStatus> = {},
   without: readonly string[] = [],
-): NodeReport {
+): KnownStatus {
   const members = IDS.map((each) => {
     const linked = !without.includes(each);
-    return { id: each, client: linked ? `${each}.example:7400` : '', linked };
+    return { id: each, peer: `${each}.example:7401`, client: linked ? `${each}.example:7400` : '', linked };
   });
-  const role = id === 'n1' ? 'leader' : 'follower';
-  const facts = {
-    id,
-    role,
-    phase: 'serving',
-    term: 4,
-    leader: 'n1',
+  const { leader = 'n1' } = change;
+  return knownStatus(id, {
+    role: id === leader ? 'leader' : 'follower',
     ledForMs: 5_000,
-    commitIndex: 9,
-    appliedIndex: 9,
-  };
-  const report = readReport({ ...facts, members });
-  if (report === null) throw new Error('that is a status');
-  return { ...report, ...change };
+    members,
+    ...change,
+  });
 }
 
 /** The cluster as seen by a page from n1. null means that the node does not answer. */
-export function clusterOf(...said: readonly (NodeReport | null)[]): Cluster {
+export function clusterOf(...said: readonly (KnownStatus | null)[]): Cluster {
   const cluster = new Cluster();
   cluster.heardHome(reportOf('n1'), 0);
   said.forEach((report, place) => {

@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest';
 import { Cluster } from '../../../src/dashboard/data/cluster.ts';
-import type { MemberReport, NodeReport } from '../../../src/dashboard/data/node-report.ts';
-import { judge } from '../../../src/dashboard/data/verdict.ts';
+import { verdictOf } from '../../../src/dashboard/data/verdict.ts';
+import { diagnose } from '../../../src/health/diagnose.ts';
+import { clusterReportOf } from '../../../src/health/report.ts';
+import type { KnownStatus, Member } from '../../../src/health/status.ts';
 import { clusterOf, reportOf } from './reports.ts';
 
-const DEAD_LEADER: Partial<NodeReport> = { leader: null, term: 4 };
+const AT_RISK = 'if one more node fails';
+const DEAD_LEADER: Partial<KnownStatus> = { leader: null, term: 4 };
 
 test.each<[string, Cluster, string, string, readonly string[]]>([
   [
@@ -19,14 +22,14 @@ test.each<[string, Cluster, string, string, readonly string[]]>([
     clusterOf(reportOf('n1', {}, ['n3']), reportOf('n2', {}, ['n3']), null),
     'warn',
     'Serves, but tolerates no further failure',
-    ['n3 is down'],
+    [AT_RISK, 'n3 is not reachable'],
   ],
   [
     'the leader has just died',
     clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1']), reportOf('n3', {}, ['n1'])),
     'bad',
     'Does not serve: the nodes are electing a leader',
-    ['n1 is down'],
+    ['there is no leader', 'n1 is not reachable'],
   ],
   [
     'the next one leads',
@@ -37,21 +40,21 @@ test.each<[string, Cluster, string, string, readonly string[]]>([
     ),
     'warn',
     'Serves, but tolerates no further failure',
-    ['n1 is down'],
+    [AT_RISK, 'n1 is not reachable'],
   ],
   [
     'a majority is dead',
     clusterOf(null, reportOf('n2', DEAD_LEADER, ['n1', 'n3']), null),
     'bad',
     'Does not serve: only 1 of 3 nodes is up, and 2 are needed',
-    ['n1 is down', 'n3 is down'],
+    ['no majority', 'n1 is not reachable', 'n3 is not reachable'],
   ],
   [
     'everybody is silent',
     clusterOf(null, null, null),
     'bad',
     'No node answers this page',
-    ['n1', 'n2', 'n3'],
+    ['no majority', 'n1', 'n2', 'n3'],
   ],
   [
     'a node recovers',
@@ -62,21 +65,21 @@ test.each<[string, Cluster, string, string, readonly string[]]>([
     ),
     'warn',
     'Serves, but tolerates no further failure',
-    ['n3 is recovering: what it has lost.'],
+    [AT_RISK, 'n3 is recovering: what it has lost'],
   ],
   [
     'a node hears no leader',
     clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3', { leader: null })),
     'warn',
     'Serves, but tolerates no further failure',
-    ['n3 has no leader'],
+    [AT_RISK, 'n3 has no leader'],
   ],
   [
     'two followers have lost their link',
     clusterOf(reportOf('n1'), reportOf('n2', {}, ['n3']), reportOf('n3')),
     'warn',
     'Serves, and tolerates one more failure',
-    ['n2 is not connected to n3'],
+    ['n3 sees the connection to n2 as open, n2 does not'],
   ],
   [
     'the disks are full',
@@ -87,7 +90,7 @@ test.each<[string, Cluster, string, string, readonly string[]]>([
     ),
     'bad',
     'Serves reads, but refuses writes: the disks are full',
-    ['n1 is short of disk space: 5 MiB left'],
+    ['disks are full, n1 (5 MiB left)'],
   ],
   [
     'a certificate expires soon, and another one has ended',
@@ -96,16 +99,16 @@ test.each<[string, Cluster, string, string, readonly string[]]>([
       reportOf('n2', { certificateValidMs: 0 }),
       reportOf('n3', { certificateValidMs: 30 * 86_400_000 }),
     ),
-    'warn',
+    'bad',
     'Serves, and tolerates one more failure',
-    ['n1 has a certificate that expires in 2 d', 'n2 has an expired certificate'],
+    ['the certificate of n2 has expired', 'the certificate of n1 expires in 2 d'],
   ],
   ['nobody has answered yet', new Cluster(), 'warn', 'Asking the nodes …', []],
-])('%s', (_, cluster, tone, headline, troubles) => {
-  const verdict = judge(cluster.members);
+])('%s', (_, cluster, tone, headline, findings) => {
+  const verdict = verdictOf(cluster);
   expect([verdict.tone, verdict.headline]).toEqual([tone, expect.stringContaining(headline)]);
-  expect(verdict.troubles.map(({ node, text }) => `${node} ${text}`)).toEqual(
-    troubles.map((each) => expect.stringContaining(each)),
+  expect(verdict.findings.map(({ what }) => what)).toEqual(
+    findings.map((each) => expect.stringContaining(each)),
   );
 });
 
@@ -113,12 +116,12 @@ test('a node that the browser cannot reach counts as running if others are conne
   const cluster = clusterOf(reportOf('n1'), reportOf('n2'), reportOf('n3'));
   cluster.missed('n3', 'silent', 2_000);
   // A single occurrence is not reported.
-  expect(judge(cluster.members).troubles).toEqual([]);
+  expect(verdictOf(cluster).findings).toEqual([]);
   cluster.missed('n3', 'silent', 3_000);
-  const { tone, troubles } = judge(cluster.members);
+  const { tone, findings } = verdictOf(cluster);
   expect(tone).toBe('good');
-  expect(troubles).toMatchObject([
-    { tone: 'note', node: 'n3', text: expect.stringContaining('n1 and n2 are connected to it') },
+  expect(findings).toMatchObject([
+    { cause: 'node-out-of-reach', nodes: ['n3'], what: expect.stringContaining('connected to n1, n2') },
   ]);
 });
 
@@ -130,24 +133,30 @@ test('a page asks for an access token at first, and again after its token has be
   expect(cluster.needsToken).toBe(false);
   cluster.missed('n1', 'locked', 2_000);
   expect(cluster.needsToken).toBe(true);
+  for (const id of ['n2', 'n3']) cluster.missed(id, 'locked', 2_000);
+  expect(verdictOf(cluster)).toMatchObject({
+    headline: expect.stringContaining('access token'),
+    findings: [],
+  });
 });
 
 test('a page whose first request fails says so instead of waiting forever', () => {
   const cluster = new Cluster();
   cluster.missed(null, 'refusing', 0);
-  expect(judge(cluster.members, cluster.silence)).toMatchObject({
+  expect(verdictOf(cluster)).toMatchObject({
     tone: 'bad',
     headline: 'This node does not answer the status request of the page',
   });
   cluster.heardHome(reportOf('n1'), 1_000);
   // Its report about the other nodes is used until they answer themselves.
-  expect(judge(cluster.members, cluster.silence)).toMatchObject({ tone: 'good', troubles: [] });
+  expect(verdictOf(cluster)).toMatchObject({ tone: 'good', findings: [] });
 });
 
-function membersWith(parts: Readonly<Record<string, string>>): readonly MemberReport[] {
+function membersWith(parts: Readonly<Record<string, string>>): Member[] {
   return Object.entries(parts).map(([id, role]) => ({
     id,
     role,
+    peer: `${id}.example:7401`,
     client: `${id}.example:7400`,
     linked: role === 'voter',
   }));
@@ -161,14 +170,17 @@ test('a silent learner does not reduce the reported fault tolerance, and a remov
     reportOf('n3'),
   );
   cluster.missed('n4', 'silent', 2_000);
-  const joining = judge(cluster.members);
+  const joining = verdictOf(cluster);
   expect(joining).toMatchObject({
     tone: 'good',
     spare: 1,
     headline: 'Serves, and tolerates one more failure',
   });
-  expect(joining.troubles).toEqual([
-    { tone: 'note', node: 'n4', text: 'is a new member and not a voter yet: it does not answer.' },
+  expect(joining.findings).toMatchObject([
+    {
+      cause: 'node-joining',
+      what: expect.stringContaining('n4 is a new member and not a voter yet: it does not answer'),
+    },
   ]);
 
   const members = membersWith({ n1: 'voter', n2: 'voter', n4: 'voter' });
@@ -182,9 +194,9 @@ test('a page that is opened after a node has failed does not show that node as r
   const cluster = new Cluster();
   cluster.heardHome(reportOf('n1', {}, ['n3']), 0);
   cluster.heard('n2', reportOf('n2', {}, ['n3']), 0);
-  const { spare, troubles } = judge(cluster.members);
+  const { spare, findings } = verdictOf(cluster);
   expect(spare).toBe(0);
-  expect(troubles).toMatchObject([{ node: 'n3', text: expect.stringContaining('is down') }]);
+  expect(findings).toMatchObject([{ cause: 'quorum-at-risk' }, { cause: 'node-gone', nodes: ['n3'] }]);
 });
 
 test('the leader of the newest term is shown, although an isolated former leader still claims to lead', () => {
@@ -194,10 +206,10 @@ test('the leader of the newest term is shown, although an isolated former leader
     reportOf('n2', others, ['n1']),
     reportOf('n3', others, ['n1']),
   );
-  expect(judge(cluster.members)).toMatchObject({ leader: 'n2', term: 5, tone: 'warn' });
+  expect(verdictOf(cluster)).toMatchObject({ leader: 'n2', term: 5, tone: 'warn' });
 });
 
-test('a node is reported as behind only for entries that were already committed at its previous report', () => {
+test('a node is shown as behind only for entries that were already committed at its previous report', () => {
   const cluster = clusterOf(
     reportOf('n1', { commitIndex: 50 }),
     reportOf('n2', { commitIndex: 50, appliedIndex: 40 }),
@@ -208,11 +220,6 @@ test('a node is reported as behind only for entries that were already committed 
   expect(cluster.members[1]?.behind).toBe(0);
   cluster.heard('n2', reportOf('n2', { commitIndex: 70, appliedIndex: 65 }), 3_000);
   expect(cluster.members[1]?.behind).toBe(5);
-  expect(judge(cluster.members).troubles).toContainEqual({
-    tone: 'warn',
-    node: 'n2',
-    text: 'is 5 entries behind.',
-  });
 });
 
 test('the address of a node is remembered when no other node is connected with it any more', () => {
@@ -226,9 +233,29 @@ test('a node of another cluster at the address of a member is named, and its sta
   cluster.heardHome(reportOf('n1', own, ['n3']), 0);
   cluster.heard('n2', reportOf('n2', own, ['n3']), 0);
   cluster.heard('n3', reportOf('n3', { clusterId: 'old', term: 99, leader: null }), 0);
-  const verdict = judge(cluster.members);
+  const verdict = verdictOf(cluster);
   expect(verdict).toMatchObject({
     leader: 'n1',
-    troubles: [{ node: 'n3', text: expect.stringContaining('belongs to another cluster, old') }],
+    findings: [
+      {
+        cause: 'two-clusters',
+        nodes: ['n3'],
+        what: expect.stringContaining('belongs to another cluster, old'),
+      },
+      { cause: 'quorum-at-risk' },
+    ],
   });
+});
+
+test('the page has the findings of the commands, for the same statuses', () => {
+  const changes = { version: '2.0.0', wallClock: { nowMs: 60_000, setByMs: 0 } };
+  const rest = { version: '1.0.0', wallClock: { nowMs: 0, setByMs: 0 } };
+  const asked = { fromMs: 0, untilMs: 2 };
+  const statuses = [reportOf('n1', rest), reportOf('n2', rest), reportOf('n3', changes)];
+  const cluster = clusterOf();
+  for (const status of statuses) cluster.heard(status.id, status, 1_000, asked);
+  const nodes = statuses.map((status) => ({ id: status.id, client: '', status, error: null, asked }));
+  const { findings } = verdictOf(cluster);
+  expect(findings).toEqual(diagnose(clusterReportOf(nodes)).findings);
+  expect(findings.map(({ cause }) => cause)).toEqual(['clock-off', 'versions-differ']);
 });

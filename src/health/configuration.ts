@@ -1,13 +1,13 @@
-/** Finds problems in how the cluster is operated: versions, settings, placement on machines, access and backups. */
-import { isLoopback } from '../../server/config/resolve.ts';
+/** Finds problems in how the cluster is operated: versions, settings, placement, certificates, access and backups. */
+import { isLoopback } from '../wire/names/networks.ts';
 import type { Finding } from './causes.ts';
-import { DEMO, onMachine } from './commands.ts';
+import { DEMO, onMachine, renewLine } from './commands.ts';
 import { duration } from './figures.ts';
 import type { ClusterFacts, Present } from './cluster-facts.ts';
 import { threshold } from './thresholds.ts';
 
 export function versions({ present }: ClusterFacts): readonly Finding[] {
-  const by = byValue(present, ({ facts }) => facts.version);
+  const by = byValue(present, ({ status }) => status.version);
   if (by.size < 2) return [];
   const [oldest] = [...by.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const nodes = by.get(oldest ?? '') ?? [];
@@ -15,21 +15,28 @@ export function versions({ present }: ClusterFacts): readonly Finding[] {
   return [{ cause: 'versions-differ', nodes, what: `versions differ: ${listed(by)}`, command }];
 }
 
-export function settings({ present }: ClusterFacts): readonly Finding[] {
-  const names = new Set(present.flatMap(({ facts }) => Object.keys(facts.settings)));
-  return [...names].toSorted().flatMap((name): readonly Finding[] => {
+export function settings({ present, absent }: ClusterFacts): readonly Finding[] {
+  const names = new Set(present.flatMap(({ status }) => Object.keys(status.settings)));
+  const compared = [...names].toSorted().flatMap((name): readonly Finding[] => {
     // Group the nodes by their value of this setting. Nodes whose version does not have the setting are left out.
-    const by = byValue(present, ({ facts }) => facts.settings[name]);
+    const by = byValue(present, ({ status }) => status.settings[name]);
     if (by.size < 2) return [];
     const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
     const command = onMachine(fewest.join(', '), 'quorate config print');
     return [{ cause: 'settings-differ', nodes: fewest, what: `${name} differs: ${listed(by)}`, command }];
   });
+  if (compared.length > 0 || absent.length === 0) return compared;
+  // The nodes also compare their settings in the handshake, which covers a node that the observer cannot reach.
+  const [what] = present.flatMap(({ status }) => status.settingsDiffer);
+  if (what === undefined) return [];
+  return [
+    { cause: 'settings-differ', nodes: [], what, command: 'quorate config print   # on both machines' },
+  ];
 }
 
 export function accessRules({ present }: ClusterFacts): readonly Finding[] {
-  const refused = present.flatMap(({ id, facts }): readonly Finding[] => {
-    const fault = facts.accessRules?.fault ?? null;
+  const refused = present.flatMap(({ id, status }): readonly Finding[] => {
+    const fault = status.accessRules?.fault ?? null;
     if (fault === null) return [];
     const what = `${id} keeps its last valid access rules: ${fault}`;
     return [
@@ -37,8 +44,8 @@ export function accessRules({ present }: ClusterFacts): readonly Finding[] {
     ];
   });
   // Leave out nodes with an invalid rules file: they are already reported as `rules-refused`.
-  const sound = present.filter(({ facts }) => (facts.accessRules?.fault ?? null) === null);
-  const by = byValue(sound, ({ facts }) => facts.accessRules?.digest ?? 'none');
+  const sound = present.filter(({ status }) => (status.accessRules?.fault ?? null) === null);
+  const by = byValue(sound, ({ status }) => status.accessRules?.digest ?? 'none');
   if (by.size < 2) return refused;
   const [fewest = []] = [...by.values()].toSorted((a, b) => a.length - b.length);
   const command = onMachine(fewest.join(', '), 'quorate access check FILE');
@@ -51,7 +58,7 @@ export function accessRules({ present }: ClusterFacts): readonly Finding[] {
  * their peer address, so a machine with two addresses counts as two hosts.
  */
 export function machines({ present, size }: ClusterFacts): readonly Finding[] {
-  const members = present[0]?.facts.members.filter(({ role }) => role === 'voter') ?? [];
+  const members = present[0]?.status.members.filter(({ role }) => role === 'voter') ?? [];
   const by = new Map<string, string[]>();
   for (const { id, peer } of members) by.set(hostOf(peer), [...(by.get(hostOf(peer)) ?? []), id]);
   const [host = '', nodes = []] = [...by].toSorted(([, a], [, b]) => b.length - a.length)[0] ?? [];
@@ -61,7 +68,7 @@ export function machines({ present, size }: ClusterFacts): readonly Finding[] {
   const command = 'quorate start --help';
   if (isLoopback(host)) {
     // A demo runs all nodes on one machine on purpose.
-    if (present[0]?.facts.cluster === DEMO) return [];
+    if (present[0]?.status.cluster === DEMO) return [];
     const what = 'all nodes run on this machine, which is good only for tests: start each on its own machine';
     return [{ cause: 'on-loopback', nodes: [], what, command }];
   }
@@ -70,7 +77,7 @@ export function machines({ present, size }: ClusterFacts): readonly Finding[] {
 }
 
 export function exposure({ present }: ClusterFacts): readonly Finding[] {
-  const open = present.filter(({ client, facts }) => facts.insecure && !isLoopback(hostOf(client)));
+  const open = present.filter(({ client, status }) => status.insecure && !isLoopback(hostOf(client)));
   if (open.length === 0) return [];
   const addresses = open.map(({ client }) => client).join(', ');
   const what = `any program that reaches ${addresses} can read and write everything: use TLS, or let only trusted machines connect`;
@@ -81,13 +88,68 @@ export function exposure({ present }: ClusterFacts): readonly Finding[] {
  * Reports an overdue backup. If a node has recorded no backup, its uptime is used as the time since the last backup.
  */
 export function backups({ present, absent }: ClusterFacts): readonly Finding[] {
-  const ages = present.map(({ facts }) => facts.backupMsAgo ?? facts.uptimeMs);
+  const ages = present.map(({ status }) => status.backupMsAgo ?? status.uptimeMs);
   const ageMs = Math.min(...ages);
   if (absent.length > 0 || ageMs < threshold('backupMs')) return [];
   const what = `no snapshot was saved for ${duration(ageMs)}`;
   return [
     { cause: 'backup-overdue', nodes: [], what, command: 'quorate snapshot save "$(date +%F).snapshot"' },
   ];
+}
+
+/** The last day of security fixes for each major version (https://github.com/nodejs/release). */
+const END_OF_LIFE: Readonly<Record<string, string>> = {
+  20: '2026-04-30',
+  21: '2024-06-01',
+  22: '2027-04-30',
+  23: '2025-06-01',
+  24: '2028-04-30',
+  25: '2026-06-01',
+  26: '2029-04-30',
+};
+
+/**
+ * Finds nodes on a Node.js that gets no more security fixes, each by its own time of day. A version that is not in the table
+ * is newer, and counts as supported.
+ */
+export function nodejs({ present }: ClusterFacts): readonly Finding[] {
+  return Object.entries(END_OF_LIFE).flatMap(([major, end]): readonly Finding[] => {
+    const nodes = present
+      .filter(({ status }) => status.nodejs?.startsWith(`${major}.`) === true)
+      .filter(({ status }) => (status.wallClock?.nowMs ?? 0) > Date.parse(`${end}T23:59:59Z`))
+      .map(({ id }) => id);
+    if (nodes.length === 0) return [];
+    const what = `Node.js ${major} on ${nodes.join(', ')} has had no security fixes since ${end}: install a current LTS release`;
+    const command = onMachine(nodes.join(', '), 'node --version');
+    return [{ cause: 'nodejs-outdated', nodes, what, command }];
+  });
+}
+
+/** Finds certificates that have expired or soon will. Without a valid certificate, a node cannot serve or start. */
+export function certificates(facts: ClusterFacts): readonly Finding[] {
+  const dated = facts.present.flatMap((node) => {
+    const { certificateValidMs: validMs } = node.status;
+    return validMs === null ? [] : [{ ...node, validMs }];
+  });
+  const ended = dated.filter(({ validMs }) => validMs <= 0);
+  const ending = dated.filter(({ validMs }) => validMs > 0 && validMs < threshold('certificateMs'));
+  const soonestMs = Math.min(...ending.map(({ validMs }) => validMs));
+  const command = renewLine(facts);
+  return [
+    ...about('certificate-ended', ended, 'has expired: clients and nodes refuse it', command),
+    ...about('certificate-ends', ending, `expires in ${duration(soonestMs)}`, command),
+  ];
+}
+
+function about(
+  cause: Finding['cause'],
+  found: readonly Present[],
+  how: string,
+  command: string,
+): readonly Finding[] {
+  if (found.length === 0) return [];
+  const nodes = found.map(({ id }) => id);
+  return [{ cause, nodes, what: `the certificate of ${nodes.join(', ')} ${how}`, command }];
 }
 
 function byValue(

@@ -11,7 +11,7 @@ export const DEMO = 'demo';
 export function startLine({ present, absent }: ClusterFacts, id: string): string {
   const [first] = present;
   if (first === undefined) return `quorate start --id ${id} --data ${DATA}`;
-  const { cluster, members, insecure } = first.facts;
+  const { cluster, members, insecure } = first.status;
   if (cluster === DEMO) return `restart ${id}   # in the shell of quorate demo, if it was started there`;
   const peers = members.map((member) => `${member.id}=${member.peer}`).join(',');
   const client = absent.find((node) => node.id === id)?.client ?? '';
@@ -32,7 +32,7 @@ export const COMPACT_LINE = 'quorate compact';
 
 /** Returns a command that tests whether node `from` can reach the peer port of node `to`. */
 export function reachLine({ present }: ClusterFacts, from: string, to: string): string {
-  const member = present.flatMap(({ facts }) => facts.members).find(({ id }) => id === to);
+  const member = present.flatMap(({ status }) => status.members).find(({ id }) => id === to);
   const { host = to, port = '7401' } =
     /^\[?(?<host>.*?)\]?:(?<port>\d+)$/u.exec(member?.peer ?? '')?.groups ?? {};
   return onMachine(from, `nc -vz ${host} ${port}`);
@@ -40,7 +40,7 @@ export function reachLine({ present }: ClusterFacts, from: string, to: string): 
 
 /** Returns the command that renews all certificates. Nodes load the new certificates without a restart. */
 export function renewLine({ present }: ClusterFacts): string {
-  const members = present[0]?.facts.members ?? [];
+  const members = present[0]?.status.members ?? [];
   const peers = members.map(({ id, peer }) => `${id}=${peer}`).join(',');
   return `quorate certs --output ${DATA} --peers ${peers}   # in the folder with ca.key; then copy ${DATA}/ID/* to each node`;
 }

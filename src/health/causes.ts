@@ -1,6 +1,6 @@
 /**
- * All problems that `quorate doctor` can find, the worst first. docs/doctor.md is generated from this table. The names
- * of the causes must stay stable, because scripts read them.
+ * The causes of all findings, the worst first. docs/doctor.md is generated from this table. The names of the causes
+ * must stay stable, because scripts read them.
  */
 
 /** `critical`: clients are affected now. `warning`: an operator has to act. `note`: nothing has to be done. */
@@ -8,45 +8,64 @@ export type Level = 'critical' | 'warning' | 'note';
 
 interface CauseInfo {
   readonly level: Level;
+  /**
+   * Set if `quorate status --check` fails with this finding: the cluster is not whole, so an operator must not take down
+   * another node. Other findings, such as a slow disk, must not block the restart that may mend them.
+   */
+  readonly check?: 'fails' | 'fails if the node answers';
   readonly meaning: string;
 }
 
-export const CAUSES = {
+const TABLE = {
   'two-clusters': {
     level: 'critical',
+    check: 'fails',
     meaning: 'The nodes form two clusters, as after a restore beside an old node that still runs.',
   },
   'history-forked': {
     level: 'critical',
+    check: 'fails',
     meaning: 'Nodes have different histories, because an older copy of a directory was put back.',
+  },
+  'peers-differ': {
+    level: 'critical',
+    check: 'fails',
+    meaning: 'Nodes that wait for `quorate init` have different lists of peers, or different cluster names.',
   },
   'not-founded': {
     level: 'critical',
+    check: 'fails',
     meaning: 'All nodes that answer are empty and know of no cluster: they are new, or have lost their data.',
   },
   'no-quorum': {
     level: 'critical',
+    check: 'fails',
     meaning: 'Fewer than a majority of the nodes are available, so there are no writes.',
   },
   'no-leader': {
     level: 'critical',
+    check: 'fails',
     meaning: 'A majority of the nodes is available, but there is no leader.',
   },
   'state-undecided': {
     level: 'critical',
+    check: 'fails',
     meaning: 'The nodes have different states, and none has a majority.',
   },
-  'node-contested': { level: 'critical', meaning: 'Two processes run as the same node.' },
+  'node-contested': { level: 'critical', check: 'fails', meaning: 'Two processes run as the same node.' },
   'disk-full': {
     level: 'critical',
+    check: 'fails',
     meaning: 'Too many nodes are short of disk space: writes that grow the store are refused.',
   },
   'certificate-ended': {
     level: 'critical',
+    check: 'fails',
     meaning: 'The certificate of a node has expired: clients and other nodes refuse it.',
   },
   'memory-full': {
     level: 'critical',
+    check: 'fails',
     meaning: 'Too many nodes are short of memory for keys: writes that grow the store are refused.',
   },
   'quorum-at-risk': { level: 'warning', meaning: 'If one more node fails, the cluster has no majority.' },
@@ -54,16 +73,27 @@ export const CAUSES = {
     level: 'warning',
     meaning: 'A cluster of two nodes needs both: if one loses its disk, there is no majority.',
   },
-  'node-gone': { level: 'warning', meaning: 'A node has stopped, or no other node can reach it.' },
+  'node-gone': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'A node has stopped, or no other node can reach it.',
+  },
   'node-silent': {
     level: 'warning',
+    check: 'fails',
     meaning: 'A node accepts connections but does not answer: its process is paused or hangs.',
+  },
+  'node-cut-off': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'A node runs, but does not follow the leader, or its handshake with the others is rejected.',
   },
   'node-recovering': {
     level: 'warning',
+    check: 'fails',
     meaning: 'A node has lost data or has a wrong state, and is fetching it from the others.',
   },
-  'node-starting': { level: 'warning', meaning: 'A node has been starting for a long time.' },
+  'node-starting': { level: 'warning', check: 'fails', meaning: 'A node has been starting for a long time.' },
   'link-missing': { level: 'warning', meaning: 'Two nodes are running but not connected to each other.' },
   'link-one-way': {
     level: 'warning',
@@ -71,14 +101,26 @@ export const CAUSES = {
   },
   'disk-stalled': {
     level: 'warning',
+    check: 'fails',
     meaning: 'The disk of a node does not finish a write, so the node serves nothing.',
   },
   'disk-slow': { level: 'warning', meaning: 'Syncs of the log are slow, and every write waits for them.' },
   'loop-slow': { level: 'warning', meaning: 'The process of a node waits too long for CPU time.' },
-  'node-behind': { level: 'warning', meaning: 'A node is many entries behind the others.' },
-  'disk-short': { level: 'warning', meaning: 'A disk has less free space than its reserve.' },
-  'memory-short': { level: 'warning', meaning: 'A node has little memory left for more keys.' },
-  'disk-damaged': { level: 'warning', meaning: 'A file of a node was damaged and is being replaced.' },
+  'node-behind': {
+    level: 'warning',
+    meaning: 'A node is many entries behind the others, or has stored none for seconds.',
+  },
+  'disk-short': { level: 'warning', check: 'fails', meaning: 'A disk has less free space than its reserve.' },
+  'memory-short': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'A node has little memory left for more keys.',
+  },
+  'disk-damaged': {
+    level: 'warning',
+    check: 'fails',
+    meaning: 'A file of a node was damaged and is being replaced.',
+  },
   'certificate-ends': {
     level: 'warning',
     meaning: 'The certificate of a node, or its CA, expires within 30 days.',
@@ -106,11 +148,22 @@ export const CAUSES = {
     level: 'warning',
     meaning: 'So many nodes run on one machine that the cluster stops when it fails.',
   },
-  'node-joining': { level: 'note', meaning: 'A new member is not a voter until it has caught up.' },
+  'node-joining': {
+    level: 'note',
+    check: 'fails if the node answers',
+    meaning: 'A new member is not a voter until it has caught up.',
+  },
+  'node-leaving': {
+    level: 'note',
+    check: 'fails if the node answers',
+    meaning: 'A member is being removed.',
+  },
+  'node-not-serving': { level: 'note', check: 'fails', meaning: 'A node is starting or stopping.' },
   'versions-differ': { level: 'note', meaning: 'An upgrade is not finished.' },
   'node-out-of-reach': {
     level: 'note',
-    meaning: 'A node does not answer this command, but the other nodes are connected to it.',
+    check: 'fails',
+    meaning: 'A node does not answer this command or page, but the other nodes are connected to it.',
   },
   'open-to-all': {
     level: 'note',
@@ -128,7 +181,9 @@ export const CAUSES = {
   },
 } as const satisfies Record<string, CauseInfo>;
 
-export type Cause = keyof typeof CAUSES;
+export type Cause = keyof typeof TABLE;
+
+export const CAUSES: Readonly<Record<Cause, CauseInfo>> = TABLE;
 
 export interface Finding {
   readonly cause: Cause;

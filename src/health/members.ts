@@ -1,0 +1,231 @@
+/** Finds members that are missing or not working, and reports what that means for the quorum. */
+import type { Finding } from './causes.ts';
+import type { Absent, ClusterFacts, Present } from './cluster-facts.ts';
+import { availableIn, isRejoining, replicatingIn } from './cluster-facts.ts';
+import { STOP_OTHER_CLUSTER } from './clusters.ts';
+import { DATA, onMachine, reachLine, renewLine, startLine } from './commands.ts';
+import { duration } from './figures.ts';
+import { membersIn, NO_ANSWER, type NodeReport, statusesOf } from './report.ts';
+import { threshold } from './thresholds.ts';
+
+export function quorum(facts: ClusterFacts): readonly Finding[] {
+  const { present, size, needed, leader } = facts;
+  const available = availableIn(facts);
+  if (available.length < needed) {
+    const empty = present.filter(({ status }) => status.clusterId === null).map(({ id }) => id);
+    const lost =
+      size - empty.length < needed
+        ? `. ${empty.join(', ')} have no data: start them with their former directories, or follow docs/operations.md#lose-a-majority`
+        : '';
+    const what = `no majority, so there are no writes: ${available.length} of ${size} nodes are available, and ${needed} are needed${lost}`;
+    return [{ cause: 'no-quorum', what, ...lackingFrom(facts, available) }];
+  }
+  if (leader === null) {
+    const what = `there is no leader, although ${available.length} of ${size} nodes are available: their logs show which nodes are connected`;
+    return [{ cause: 'no-leader', nodes: [], what, command: 'quorate status' }];
+  }
+  if (size === 1) {
+    const what = 'a cluster of 1 tolerates no failure; one of 3 tolerates one';
+    return [{ cause: 'one-node', nodes: [], what, command: 'quorate member --help' }];
+  }
+  if (size === 2) {
+    const what =
+      'a cluster of 2 stops when one node fails, and if a disk is lost it has to be restored by hand: add a third node';
+    return [{ cause: 'two-nodes', nodes: [], what, command: 'quorate member --help' }];
+  }
+  const replicating = replicatingIn(facts);
+  if (replicating.length > needed) return [];
+  const what =
+    replicating.length === needed
+      ? `if one more node fails, the cluster stops: ${needed} of ${size} nodes are available, and ${needed} are needed`
+      : `writes wait until ${needed} of ${size} nodes keep up with the leader ${leader}; now it is ${replicating.length}`;
+  return [{ cause: 'quorum-at-risk', what, ...lackingFrom(facts, replicating) }];
+}
+
+/** Returns the voters that are not in `counted`, and the command that is recommended for the first of them. */
+function lackingFrom(
+  facts: ClusterFacts,
+  counted: readonly NodeReport[],
+): Pick<Finding, 'nodes' | 'command'> {
+  const nodes = [...facts.present, ...facts.absent].flatMap((node) =>
+    counted.includes(node) ? [] : node.id,
+  );
+  const own = [...missing(facts), ...unfit(facts)].find((finding) => finding.nodes[0] === nodes[0]);
+  return { nodes, command: own?.command ?? 'quorate status' };
+}
+
+export function missing(facts: ClusterFacts): readonly Finding[] {
+  // The first response of a node may still be on its way, which is no finding if the node is known to run.
+  const failed = facts.absent.filter(({ error, linkedBy }) => error !== null || linkedBy.length === 0);
+  return failed.map((node) => absence(facts, node));
+}
+
+function absence(facts: ClusterFacts, node: Absent): Finding {
+  const { id, client, error, linkedBy } = node;
+  const nodes = [id];
+  const at = client === '' ? '' : ` at ${client}`;
+  if (error?.includes('CERT_HAS_EXPIRED') === true) {
+    const what = `the certificate of ${id} has expired: clients and nodes refuse it`;
+    return { cause: 'certificate-ended', nodes, what, command: renewLine(facts) };
+  }
+  if (node.otherClusterId !== undefined) {
+    const what = `${id}${at} belongs to another cluster, ${node.otherClusterId}`;
+    return { cause: 'two-clusters', nodes, what, command: STOP_OTHER_CLUSTER };
+  }
+  if (linkedBy.length > 0) {
+    const what = `${id} is not reachable from here${at} (${error}), but it runs: it is connected to ${linkedBy.join(', ')}`;
+    const hasTls = facts.present.some(({ status }) => status.certificateValidMs !== null);
+    const command = client === '' ? 'quorate status' : `curl -v http${hasTls ? 's' : ''}://${client}/livez`;
+    return { cause: 'node-out-of-reach', nodes, what, command };
+  }
+  // Only connected nodes know a member's client address, so the observer may be unable to ask a node that runs.
+  const rejection = facts.present
+    .flatMap(({ status }) => status.rejectedPeers)
+    .find(({ peer }) => peer === id);
+  if (rejection?.code === 'WRONG_CLUSTER') {
+    const what = `${id} runs, but belongs to another cluster: ${rejection.message}`;
+    return { cause: 'two-clusters', nodes, what, command: STOP_OTHER_CLUSTER };
+  }
+  if (rejection !== undefined) {
+    const what = `the handshake with ${id} is rejected: ${rejection.message}`;
+    return { cause: 'node-cut-off', nodes, what, command: onMachine(id, 'quorate config print') };
+  }
+  if (node.isRunning === true) {
+    const what = `${id} runs${at}, but no node is connected to it, and it rejects the status request (${error})`;
+    return { cause: 'node-cut-off', nodes, what, command: reachLine(facts, facts.present[0]?.id ?? id, id) };
+  }
+  if (error === NO_ANSWER) {
+    const what = `${id} does not answer${at}: its process is paused or hangs, or its machine is down`;
+    // The suggested SIGCONT is safe: it resumes a paused process and has no effect on a running one.
+    return { cause: 'node-silent', nodes, what, command: onMachine(id, `pkill -CONT -f -- '--id ${id} '`) };
+  }
+  const why =
+    client === '' || error === null
+      ? 'no node is connected to it'
+      : `no process answers at ${client} (${error})`;
+  return {
+    cause: 'node-gone',
+    nodes,
+    what: `${id} is not reachable: ${why}`,
+    command: startLine(facts, id),
+  };
+}
+
+/** Reports each member without a vote, to show an operator why `quorate member add` or `remove` has not finished yet. */
+export function changing({ report }: ClusterFacts): readonly Finding[] {
+  const members = membersIn(report);
+  return report.nodes.flatMap(({ id, error }): readonly Finding[] => {
+    const role = members.find((member) => member.id === id)?.role;
+    if (role === undefined || role === 'voter') return [];
+    if (role !== 'learner') {
+      const what = `${id} is being removed from the cluster`;
+      return [{ cause: 'node-leaving', nodes: [id], what, command: 'quorate member list' }];
+    }
+    const [why, command] =
+      error === null
+        ? ['it is fetching the data', 'quorate member list']
+        : [`it does not answer (${error}). To remove it:`, `quorate member remove ${id}`];
+    const what = `${id} is a new member and not a voter yet: ${why}`;
+    return [{ cause: 'node-joining', nodes: [id], what, command }];
+  });
+}
+
+export function unfit(facts: ClusterFacts): readonly Finding[] {
+  return facts.present.flatMap((node) => [
+    ...unready(facts, node),
+    ...cutOff(facts, node),
+    ...behind(facts, node),
+  ]);
+}
+
+function unready(facts: ClusterFacts, { id, status }: Present): readonly Finding[] {
+  const { phase, waitingFor, uptimeMs } = status;
+  const state = `${id} is ${phase}${waitingFor === '' ? '' : `: ${waitingFor}`}`;
+  if (phase === 'stalled') {
+    const what = `${state}, so it stores and serves nothing`;
+    return [
+      { cause: 'disk-stalled', nodes: [id], what, command: onMachine(id, 'dmesg | tail; iostat -x 1 3') },
+    ];
+  }
+  if (phase === 'recovering' || isRejoining(status)) {
+    const what =
+      phase === 'recovering'
+        ? state
+        : `${id} is fetching its data from the others: it has no vote yet, so keep the other nodes running`;
+    return [{ cause: 'node-recovering', nodes: [id], what, command: 'quorate status' }];
+  }
+  // A node that has stopped because of a fork is reported as `history-forked`.
+  if (phase === 'serving' || (phase === 'forked' && status.forks.length > 0)) return [];
+  if (phase !== 'starting' || uptimeMs < threshold('startingMs'))
+    return [{ cause: 'node-not-serving', nodes: [id], what: state, command: 'quorate status' }];
+  const what = `${id} has been starting for ${duration(uptimeMs)}: ${waitingFor}`;
+  const unheard = status.members.find(({ linked }) => !linked);
+  const command = unheard === undefined ? onMachine(id, `df -h ${DATA}`) : reachLine(facts, id, unheard.id);
+  return [{ cause: 'node-starting', nodes: [id], what, command }];
+}
+
+function cutOff(facts: ClusterFacts, { id, status }: Present): readonly Finding[] {
+  const { leader, seenByLeader } = facts;
+  if (leader === null || status.phase !== 'serving' || isRejoining(status) || status.forks.length > 0)
+    return [];
+  // A node that has lost its data rejoins under its name, while the membership still has its old identity as a voter.
+  const isUnlinked = seenByLeader.some((member) => member.id === id && !member.linked);
+  if (status.leader === leader && !isUnlinked) return [];
+  const view = status.leader === null ? 'has no leader' : `follows ${status.leader}`;
+  const what = `${leader} leads, but ${id} ${status.leader === leader ? 'is not connected to it as a voter' : view}`;
+  return [{ cause: 'node-cut-off', nodes: [id], what, command: reachLine(facts, id, leader) }];
+}
+
+function behind({ present, seenByLeader }: ClusterFacts, { id, status }: Present): readonly Finding[] {
+  if (status.phase !== 'serving') return [];
+  const committed = Math.max(...present.map((each) => each.status.commitIndex));
+  const lag = committed - status.appliedIndex;
+  const isStalled = lag > 0 && seenByLeader.some((member) => member.id === id && member.isStalled === true);
+  if (!status.isBehind && !isStalled && lag < threshold('behindEntries')) return [];
+  const how = status.isBehind
+    ? 'is fetching a snapshot'
+    : `is ${lag} ${lag === 1 ? 'entry' : 'entries'} behind`;
+  return [
+    {
+      cause: 'node-behind',
+      nodes: [id],
+      what: `${id} ${how}; it catches up by itself`,
+      command: 'quorate top',
+    },
+  ];
+}
+
+/** Reports each node that has stopped because of a fork. If none has yet, reports any one fork. */
+export function forked({ report }: ClusterFacts): readonly Finding[] {
+  const all = statusesOf(report.nodes).flatMap(({ forks }) => forks);
+  const byNode = new Map(all.filter(({ stopped }) => stopped !== null).map((fork) => [fork.stopped, fork]));
+  return (byNode.size > 0 ? [...byNode.values()] : all.slice(0, 1)).map(({ stopped, message }) => ({
+    cause: 'history-forked',
+    nodes: stopped === null ? [] : [stopped],
+    what: message,
+    command:
+      stopped === null
+        ? 'quorate status'
+        : `${onMachine(stopped, `quorate snapshot save ${stopped}.snapshot --data ${DATA}`)}, after stopping it`,
+  }));
+}
+
+export function wrongStates({ present }: ClusterFacts): readonly Finding[] {
+  const undecided = present.flatMap(({ status: { integrity } }): readonly Finding[] => {
+    if (integrity.undecided === null) return [];
+    // The nodes' states differ, and it is unknown which is correct. A running node refuses to back up a state that may
+    // be wrong, so the recommended command reads the data directory of a stopped node.
+    const command = `quorate snapshot save NODE.snapshot --data ${DATA}   # for each node, after stopping it; then decide which to restore`;
+    return [{ cause: 'state-undecided', nodes: [], what: integrity.undecided, command }];
+  });
+  const contested = [...new Set(present.flatMap(({ status }) => status.contested))].map((id): Finding => {
+    const what = `two processes run as ${id}, one of them with a copy of its data: stop one of them`;
+    return {
+      cause: 'node-contested',
+      nodes: [id],
+      what,
+      command: `pgrep -af -- '--id ${id} '   # on each machine that may run it`,
+    };
+  });
+  return [...undecided.slice(0, 1), ...contested];
+}

@@ -1,0 +1,112 @@
+/**
+ * The fields of `/v1/status` that the commands and the dashboard read. src/server/status/node-status.ts describes them.
+ * A newer node may send more fields, which are kept. A field that an older node lacks gets a default that leads to no
+ * finding.
+ */
+import * as v from 'valibot';
+
+const strings = v.optional(v.array(v.string()), []);
+const numberOrNull = v.nullish(v.number(), null);
+const flag = v.optional(v.boolean(), false);
+
+export const memberSchema = v.looseObject({
+  id: v.string(),
+  client: v.string(),
+  peer: v.optional(v.string(), ''),
+  role: v.optional(v.string(), 'voter'),
+  linked: v.optional(v.boolean(), true),
+  isStalled: v.optional(v.boolean()),
+});
+
+const timesSchema = v.looseObject({ count: v.number(), medianMs: v.number(), slowestMs: v.number() });
+
+const tableSchema = v.looseObject({
+  count: v.number(),
+  max: v.number(),
+  largest: v.nullable(v.looseObject({ caller: v.string(), count: v.number() })),
+});
+
+const statusSchema = v.looseObject({
+  id: v.string(),
+  version: v.optional(v.string()),
+  nodejs: v.nullish(v.string(), null),
+  phase: v.string(),
+  waitingFor: v.string(),
+  awaitsInit: flag,
+  cluster: v.string(),
+  clusterId: v.nullable(v.string()),
+  incarnation: v.optional(v.string()),
+  role: v.string(),
+  term: v.number(),
+  leader: v.nullable(v.string()),
+  ledForMs: v.optional(v.number(), -1),
+  commitIndex: v.number(),
+  appliedIndex: v.number(),
+  isBehind: flag,
+  hasVote: v.optional(v.boolean()),
+  revision: v.number(),
+  keyCount: v.number(),
+  integrity: v.optional(v.looseObject({ undecided: v.nullable(v.string()), damaged: strings }), {
+    undecided: null,
+  }),
+  freeBytes: numberOrNull,
+  reserveBytes: v.optional(v.number(), 0),
+  shortOfSpace: strings,
+  heap: v.nullish(v.looseObject({ survivedBytes: v.number(), limitBytes: v.number() }), null),
+  shortOfMemory: strings,
+  refusesGrowth: flag,
+  values: v.optional(v.looseObject({ memoryBytes: v.number(), coldBytes: v.number() }), {
+    memoryBytes: 0,
+    coldBytes: 0,
+  }),
+  tables: v.nullish(
+    v.looseObject({
+      sessions: tableSchema,
+      leases: tableSchema,
+      fences: tableSchema,
+      fencedOff: v.nullable(v.looseObject({ prefix: v.string(), caller: v.string(), msAgo: v.number() })),
+    }),
+    null,
+  ),
+  members: v.array(memberSchema),
+  membersIndex: v.optional(v.number(), 0),
+  recent: v.nullish(v.looseObject({ syncs: timesSchema, wakes: timesSchema }), null),
+  leaderChanges: v.optional(
+    v.array(
+      v.looseObject({ leader: v.string(), term: v.number(), msAgo: v.number(), withoutMs: v.number() }),
+    ),
+    [],
+  ),
+  settings: v.optional(v.record(v.string(), v.string()), {}),
+  settingsDiffer: strings,
+  rejectedPeers: v.optional(
+    v.array(v.looseObject({ peer: v.string(), code: v.string(), message: v.string() })),
+    [],
+  ),
+  contested: strings,
+  forks: v.optional(v.array(v.looseObject({ stopped: v.nullable(v.string()), message: v.string() })), []),
+  insecure: flag,
+  accessRules: v.nullish(v.looseObject({ digest: v.string(), fault: v.nullable(v.string()) }), null),
+  certificateValidMs: numberOrNull,
+  uptimeMs: v.optional(v.number(), 0),
+  backupMsAgo: numberOrNull,
+  wallClock: v.nullish(v.looseObject({ nowMs: v.number(), setByMs: v.number() }), null),
+});
+
+export type KnownStatus = v.InferOutput<typeof statusSchema>;
+export type Member = KnownStatus['members'][number];
+
+/** Returns null if the JSON is not the status of a node. */
+export function readStatus(json: unknown): KnownStatus | null {
+  const parsed = v.safeParse(statusSchema, json);
+  return parsed.success ? parsed.output : null;
+}
+
+/** Whether the node reports a connection to member `to`. */
+export function isLinked({ members }: KnownStatus, to: string): boolean {
+  return members.some(({ id, linked }) => id === to && linked);
+}
+
+export function isShort({ id, shortOfSpace }: KnownStatus): boolean {
+  return shortOfSpace.includes(id);
+}

@@ -1,0 +1,65 @@
+/** Prometheus cannot call `diagnose`, so these tests keep its rules in step with the findings. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { type Cause, CAUSES } from '../../../src/health/causes.ts';
+import { threshold } from '../../../src/health/thresholds.ts';
+
+const DAY_MS = 86_400_000;
+const RULES = readFileSync(new URL('../../../cluster/prometheus/quorate.rules.yml', import.meta.url), 'utf8');
+const ALERTS = new Map(
+  RULES.split('- alert: Quorate')
+    .slice(1)
+    .map((rule) => [rule.slice(0, rule.indexOf('\n')), rule]),
+);
+
+/** The findings that explain each alert. An alert without any needs a history, which the statuses do not have. */
+const EXPLAINED_BY: Readonly<Record<string, readonly Cause[]>> = {
+  NoLeader: ['no-quorum', 'no-leader', 'not-founded', 'peers-differ'],
+  WritesRefused: ['disk-full', 'memory-full'],
+  HistoryForked: ['history-forked'],
+  StatesDiffer: ['state-undecided', 'node-contested'],
+  NodeDown: ['node-gone', 'node-silent', 'node-out-of-reach'],
+  NoSpareNode: ['quorum-at-risk', 'two-nodes', 'one-node'],
+  NodeBehind: ['node-behind', 'node-cut-off', 'node-starting', 'node-recovering'],
+  ReplicaRepaired: ['disk-damaged', 'node-recovering'],
+  LeaderChangesOften: [],
+  DiskSlow: ['disk-slow'],
+  EventLoopSlow: ['loop-slow'],
+  DiskFilling: ['disk-filling', 'disk-short'],
+  MemoryFilling: ['memory-short'],
+  ClockOff: ['clock-off'],
+  CertificateEnds: ['certificate-ends'],
+  CertificateEndsSoon: ['certificate-ends', 'certificate-ended'],
+  BackupOverdue: ['backup-overdue'],
+  DrillOverdue: [],
+  VersionsDiffer: ['versions-differ'],
+};
+
+test('every alert is listed with the findings that explain it', () => {
+  expect([...ALERTS.keys()]).toEqual(Object.keys(EXPLAINED_BY));
+});
+
+test('every critical finding has a critical alert, except two-clusters, and every critical alert a critical finding', () => {
+  const paging = [...ALERTS].flatMap(([name, rule]) => (rule.includes('severity: critical') ? name : []));
+  const explaining = paging.map(
+    (name) => EXPLAINED_BY[name]?.filter((cause) => CAUSES[cause].level === 'critical') ?? [],
+  );
+  expect(explaining).not.toContainEqual([]);
+  const covered = new Set<string>(explaining.flat());
+  const uncovered = Object.entries(CAUSES).filter(
+    ([cause, { level }]) => level === 'critical' && !covered.has(cause),
+  );
+  // The missing member raises NoSpareNode or NoLeader, as in any other case.
+  expect(uncovered.map(([cause]) => cause)).toEqual(['two-clusters']);
+});
+
+test.each([
+  ['NodeBehind', `quorate_applied_index > ${threshold('behindEntries')}\n`],
+  ['EventLoopSlow', `delay_seconds > ${threshold('lateWakeMs') / 1_000}\n`],
+  ['DiskFilling', `< ${threshold('fillingReserves')} * quorate_disk_reserve_bytes`],
+  ['ClockOff', `> ${threshold('clockOffMs') / 1_000}\n`],
+  ['CertificateEnds', `< ${threshold('certificateMs') / DAY_MS} * 86400`],
+  ['BackupOverdue', `> ${threshold('backupMs') / DAY_MS} * 86400`],
+])('the alert %s has the threshold of its finding', (name, comparison) => {
+  expect(ALERTS.get(name)).toContain(comparison);
+});
