@@ -80,12 +80,8 @@ export type LeaseName = Extract<OpName, `lease${string}`>;
 export type FenceName = Extract<OpName, `fence${string}`>;
 export type SessionName = Extract<OpName, `session${string}` | 'resolve'>;
 export type LeaseOperation = OperationOf<LeaseName>;
-export type LeaseReply = ReplyOf<LeaseName>;
 export type FenceOperation = OperationOf<FenceName>;
-export type FenceReply = ReplyOf<FenceName>;
 export type SessionOperation = OperationOf<SessionName>;
-export type SessionReply = ReplyOf<Exclude<SessionName, 'resolve'>>;
-export type ResolveReply = ReplyOf<'resolve'>;
 /** All operations except those on sessions: they change records, history, leases or fenced prefixes. */
 export type DataOperation = Exclude<Operation, SessionOperation>;
 
