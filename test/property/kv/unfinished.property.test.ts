@@ -69,7 +69,7 @@ test('applying an entry in steps, with queries in between, gives the same result
       expect(idle.digest()).toBe(busy.digest());
       expect(plainBytes(said)).toEqual(plainBytes(log.saidAfter(0).map(({ replies }) => replies)));
     }),
-    { numRuns: runs(50) },
+    { numRuns: runs(80) },
   );
   expect(unfinished).toBeGreaterThan(100);
 });
