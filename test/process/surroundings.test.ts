@@ -421,6 +421,18 @@ test('a node whose log file hangs serves, and writes its lines later', { tags: [
   expect(await readFile(log, 'utf8')).toMatch(/"msg":"listening".*"msg":"stopped"\}\n$/su);
 });
 
+test('the lines before an uncaught exception reach a log file', { tags: ['long'] }, async () => {
+  const log = path.join((await place()).folder, 'log');
+  const program = `
+    const { logStreamOf } = await import(${JSON.stringify(path.join(MAIN, '../../cli/start/logger.js'))});
+    const stream = logStreamOf(process);
+    for (const line of ['first', 'second', 'third']) stream.write(line + '\\n');
+    throw new Error('uncaught');`;
+  const command = ['-c', '"$0" --input-type=module -e "$1" 2>>"$2"; true', process.execPath, program, log];
+  await promisify(execFile)('sh', command);
+  expect(await readFile(log, 'utf8')).toMatch(/second\nthird\n/u);
+});
+
 test('a node whose standard streams are closed serves', { tags: ['long'] }, async () => {
   const there = await place();
   await using node = new Running(there.args, {}, MAIN, shell('exec "$@" <&- >&- 2>&-'));

@@ -1,5 +1,5 @@
 /** The log of a node, on standard error. A log that cannot be written never stops the node. */
-import { write } from 'node:fs';
+import { write, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { WriteStream as Terminal } from 'node:tty';
@@ -12,7 +12,7 @@ import type { Io } from '../terminal/io.ts';
 const UNWRITTEN_BYTES_MAX = 4 * 1024 * 1024;
 const RETRY_MS = 1_000;
 
-/** Creates the logger. It passes each line to `stream` at once, so that the last line before a crash is not lost. */
+/** Creates the logger, which passes each line to `stream` at once. */
 export function loggerFor({ id, logLevel }: Pick<NodeSettings, 'id' | 'logLevel'>, stream: Writable): Logger {
   const options = {
     level: logLevel,
@@ -57,8 +57,12 @@ export function logStreamOf({ stdout, stderr }: Pick<Io, 'stdout' | 'stderr'>): 
   return stderr instanceof Socket ? stderr : toFile();
 }
 
-/** Writes to standard error in the thread pool. A write that fails, for example on a full disk, is repeated. */
+/**
+ * Writes to standard error in the thread pool. A write that fails, for example on a full disk, is repeated. Lines that
+ * still wait when the process exits, as after an uncaught exception, are written then, unless the file hangs.
+ */
 function toFile(): Writable {
+  let begunAtMs = 0;
   const writeAll = (bytes: Buffer, done: () => void): void => {
     write(2, bytes, (error, written) => {
       if (error !== null) setTimeout(() => writeAll(bytes, done), RETRY_MS).unref();
@@ -66,7 +70,27 @@ function toFile(): Writable {
       else done();
     });
   };
-  return new Writable({
-    writev: (lines, done) => writeAll(Buffer.concat(lines.map(({ chunk }) => chunk)), done),
+  const stream = new Writable({
+    writev: (lines, done) => {
+      begunAtMs = performance.now();
+      writeAll(joined(lines), done);
+    },
   });
+  process.once('exit', () => {
+    const waiting: readonly Line[] = Reflect.get(stream, 'writableBuffer') ?? [];
+    try {
+      if (waiting.length > 0 && performance.now() - begunAtMs < RETRY_MS) writeSync(2, joined(waiting));
+    } catch {
+      // The log is the only place where this failure could be reported.
+    }
+  });
+  return stream;
+}
+
+interface Line {
+  readonly chunk: Buffer;
+}
+
+function joined(lines: readonly Line[]): Buffer {
+  return Buffer.concat(lines.map(({ chunk }) => chunk));
 }
