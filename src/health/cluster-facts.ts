@@ -32,9 +32,11 @@ export function factsOf(report: ClusterReport): ClusterFacts {
   const present = voters.filter((node): node is Present => node.status !== null);
   const absent = voters.flatMap((node) => {
     if (node.status !== null) return [];
-    return [
-      { ...node, linkedBy: present.flatMap(({ id, status }) => (isLinked(status, node.id) ? id : [])) },
-    ];
+    // A learner's links count too: it may be the only node that answers.
+    const linkedBy = statusesOf(report.nodes).flatMap((status) =>
+      isLinked(status, node.id) ? status.id : [],
+    );
+    return [{ ...node, linkedBy }];
   });
   // A follower still names its leader for a moment after it has lost the connection to it.
   const outOfReach = absent.filter(({ linkedBy }) => linkedBy.length > 0);

@@ -28,7 +28,7 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
     )
     .action(async (_flags: object, command: Command) => {
       const { reach, timeoutMs, out } = readClientFlags(command, io);
-      const [{ askEveryNode }, { diagnose, unhealthy }, { showStatus }, { twoClusters }] = await Promise.all([
+      const [{ askEveryNode }, { diagnose, unhealthy }, { showStatus }, { ONE_CLUSTER }] = await Promise.all([
         import('../cluster/status.ts'),
         import('../../health/diagnose.ts'),
         import('../cluster/status-table.ts'),
@@ -41,8 +41,8 @@ export function addStatus(parent: Command, io: Io, ends: (code: ExitCode) => voi
       // A table is followed by the findings, so their names are enough here.
       const causes = [...new Set(failedChecks.map(({ cause }) => cause))];
       io.stderr.write(`unhealthy: ${out.format === 'table' ? causes.join(', ') : unhealthy(report)}\n`);
-      const isStrict =
-        command.opts<{ check?: boolean }>().check === true || twoClusters(report.nodes) !== null;
-      if (isStrict) ends(EXIT.unhealthy);
+      const isSplit = causes.includes('two-clusters');
+      if (isSplit && out.format !== 'table') io.stderr.write(`hint: ${ONE_CLUSTER}\n`);
+      if (isSplit || command.opts<{ check?: boolean }>().check === true) ends(EXIT.unhealthy);
     });
 }

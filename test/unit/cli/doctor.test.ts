@@ -102,6 +102,12 @@ describe('the doctor reports each problem, and nothing for a similar healthy clu
     ['a node that hangs', { n1: LOST, n2: LOST, n3: NO_ANSWER }, ['quorum-at-risk n3', 'node-silent n3'], {}],
     ['a node out of our reach', { n3: GONE }, ['node-out-of-reach n3'], {}],
     [
+      'voters out of our reach, beside a learner',
+      { n1: GONE, n2: GONE, n3: { ...partsOf({ n1: 'voter', n2: 'voter', n3: 'learner' }), hasVote: false } },
+      ['two-nodes', 'node-joining n3', 'node-out-of-reach n1', 'node-out-of-reach n2'],
+      {},
+    ],
+    [
       'a node that recovers',
       { n2: { phase: 'recovering', waitingFor: 'its state differs from that of n1, n3' } },
       ['quorum-at-risk n2', 'node-recovering n2'],
