@@ -46,6 +46,8 @@ export class Lane {
   readonly #tasks: RoundRobin<Caller, Task>;
   /** The tasks that have returned `nextTurn` during the current call of `serve`. */
   readonly #deferred = new Set<Task>();
+  /** What each task has used of its current slice. It keeps its place and its urgency until the slice is spent. */
+  readonly #usedUs = new WeakMap<Task, Micros>();
   #budget: LaneBudget;
   #spentUs: Micros = 0;
   #spentBy = new Map<Caller, Micros>();
@@ -109,7 +111,7 @@ export class Lane {
     if (this.#tasks.size > 0) this.#tasks.charge(principal, costUs);
   }
 
-  /** Queues a task, unless it is queued already. An `urgent` task runs once ahead of its principal's other tasks. */
+  /** Queues a task, unless it is queued already. An `urgent` task runs for one slice ahead of its principal's other tasks. */
   add(task: Task, kind?: 'urgent'): void {
     this.#tasks.add(task.principal, weightOf(this.#options.weights, task.principal), task, kind);
     this.#isIdle = false;
@@ -164,10 +166,14 @@ export class Lane {
   }
 
   #run(task: Task, sliceUs: Micros): void {
+    const beforeUs = this.#spentUs;
     this.#running = task.principal;
     const result = task.run(sliceUs);
     this.#running = null;
     this.charge(task.principal, RUN_US);
+    const usedUs = (this.#usedUs.get(task) ?? 0) + this.#spentUs - beforeUs;
+    if (result === 'more' && usedUs < this.#sliceUs) return void this.#usedUs.set(task, usedUs);
+    this.#usedUs.delete(task);
     if (result === 'more') return this.#tasks.rotate(task.principal, task);
     this.#tasks.delete(task.principal, task);
     if (result === 'nextTurn') this.#deferred.add(task);

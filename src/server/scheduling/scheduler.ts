@@ -3,16 +3,16 @@
  * lane its part of an event-loop turn. So a turn is bounded, and no kind of work can starve another. Raft needs no
  * lane: its messages, heartbeats and votes are handled in full in every turn.
  *
- *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, Raft, apply, notify, reads, longReads
+ *   Node.js event loop ─► io ─► events ─► NodeLoop.turn: background, Raft, apply, notify, reads, catchUp, longReads
  */
 import type { Caller, CallerWeights } from '../../kv/contract/caller.ts';
 import type { Millis } from '../../raft/contract/types.ts';
 import { IoLane, type IoLaneOptions } from './io-lane.ts';
 import { Lane, type LaneBudget, type Micros } from './lane.ts';
 
-type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'longReads';
+type LaneName = 'io' | 'background' | 'apply' | 'notify' | 'reads' | 'catchUp' | 'longReads';
 
-/** The budget of one event-loop turn: 37 ms if every lane is full. */
+/** The budget of one event-loop turn: 39 ms if every lane is full. */
 export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
   /**
    * Decodes requests, and encodes large responses of HTTP and etcd. A principal's part covers all small requests that
@@ -27,10 +27,12 @@ export const TURN: Readonly<Record<LaneName, LaneBudget>> = {
   /** Sends new changes to the watches that are up to date. */
   notify: { maxUs: 1_600 },
   /**
-   * Answers reads, and sends history to watches that are behind. A principal's part is 1 MiB of responses. It must be
-   * small, because a slow connection shows its backpressure only after the turn.
+   * Answers reads. A principal's part is 1 MiB of responses. It must be small, because a slow connection shows its
+   * backpressure only after the turn.
    */
   reads: { maxUs: 8_192, maxPrincipalUs: 4_096 },
+  /** Sends history to watches that are behind. In `reads`, a thousand such watches would delay their client's gets. */
+  catchUp: { maxUs: 1_600 },
   /** Continues the one read that keeps the state from changing (reads/long-reads.ts). */
   longReads: { maxUs: 4_096 },
 };
@@ -57,7 +59,10 @@ export class Scheduler {
   readonly apply: Lane;
   readonly notify: Lane;
   readonly reads: Lane;
+  readonly catchUp: Lane;
   readonly longReads: Lane;
+  /** The lanes of `NodeLoop` that queue tasks. */
+  readonly #queuing: readonly Lane[];
   #hasRenewedReads = false;
   #now: Millis = 0;
 
@@ -67,12 +72,11 @@ export class Scheduler {
     this.background = new Lane({ budget: turn.background });
     this.apply = new Lane({ budget: turn.apply });
     this.notify = new Lane({ budget: turn.notify });
-    this.reads = new Lane({
-      budget: turn.reads,
-      weights,
-      isBlocked: (principal) => !hasMemoryFor(principal),
-    });
+    const isBlocked = (principal: Caller): boolean => !hasMemoryFor(principal);
+    this.reads = new Lane({ budget: turn.reads, weights, isBlocked });
+    this.catchUp = new Lane({ budget: turn.catchUp, weights, isBlocked });
     this.longReads = new Lane({ budget: turn.longReads, weights });
+    this.#queuing = [this.background, this.notify, this.reads, this.catchUp, this.longReads];
   }
 
   /** The time at which the current turn of `NodeLoop` began. Its tasks use no other clock. */
@@ -82,7 +86,7 @@ export class Scheduler {
 
   /** True if a task of `NodeLoop` could run, so that the loop should run again at once. */
   get hasWork(): boolean {
-    return this.background.hasWork || this.notify.hasWork || this.reads.hasWork || this.longReads.hasWork;
+    return this.#queuing.some(({ hasWork }) => hasWork);
   }
 
   /** Begins a turn of `NodeLoop`, and runs the tasks that do not read the state machine. */
@@ -91,6 +95,7 @@ export class Scheduler {
     this.background.renew();
     this.apply.renew();
     this.notify.renew();
+    this.catchUp.renew();
     this.longReads.renew();
     this.#hasRenewedReads = false;
     this.background.serve();
@@ -103,15 +108,17 @@ export class Scheduler {
     this.#hasRenewedReads = true;
     this.notify.serve();
     this.reads.serve();
+    this.catchUp.serve();
   }
 
   /** Called when clients have read responses, so that tasks that wait for memory are tried again. */
   memoryFreed(): void {
     this.reads.wake();
+    this.catchUp.wake();
   }
 
   /** Drops the tasks of a `NodeLoop` that has stopped. */
   dropLoopTasks(): void {
-    for (const lane of [this.background, this.notify, this.reads, this.longReads]) lane.clear();
+    for (const lane of this.#queuing) lane.clear();
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Serves the watches of this node's clients from the node's own state machine, in commit order.
  *
- *   behind       reads history in pieces, as a task in the scheduler's lane `reads`;
+ *   behind       reads history in pieces, as a task in the scheduler's lane `catchUp`;
  *                becomes up to date when it reaches the end of history
  *   up to date   gets each change once it is applied; falls behind if flow control or a byte limit blocks it
  *
@@ -186,7 +186,7 @@ export class Watches {
     } else if (this.#mayHear(watch) && !this.#behind.has(watch)) {
       const task: Task = { principal: watch.caller, run: () => this.#catchUp(watch) };
       this.#behind.set(watch, task);
-      this.#ports.scheduler.reads.add(task);
+      this.#ports.scheduler.catchUp.add(task);
     }
   }
 
@@ -240,7 +240,7 @@ export class Watches {
     this.#memory.remove(watch.connection, watch.rangeBytes);
     this.#topics.leave(watch);
     const task = this.#behind.get(watch);
-    if (task !== undefined) this.#ports.scheduler.reads.delete(task);
+    if (task !== undefined) this.#ports.scheduler.catchUp.delete(task);
     this.#behind.delete(watch);
     this.#silences.end(watch);
     this.#asked.delete(watch);
@@ -414,7 +414,7 @@ export class Watches {
   #catchUp(watch: Watch): 'done' | 'more' | 'nextTurn' {
     if (!this.#takesBytes(watch.connection) || this.#waitsForOthers(watch)) return 'nextTurn';
     this.#history ??= new SharedParts();
-    this.#ports.scheduler.reads.charge(watch.caller, costs.PIECE_US + this.#serve(watch, this.#history));
+    this.#ports.scheduler.catchUp.charge(watch.caller, costs.PIECE_US + this.#serve(watch, this.#history));
     if (watch.at !== null && this.#mayHear(watch)) return 'more';
     this.#behind.delete(watch);
     return 'done';

@@ -22,9 +22,12 @@ import { runs } from '../../support/runs.ts';
 const paces = [
   {
     pieces: { LOOKS_PER_PIECE: 1, FOLLOWED_MAX: 1 },
-    budgets: { notify: { maxUs: 0.05 }, reads: { maxUs: 0.05 } },
+    budgets: { notify: { maxUs: 0.05 }, catchUp: { maxUs: 0.05 } },
   },
-  { pieces: { LOOKS_PER_PIECE: 2, FOLLOWED_MAX: 3 }, budgets: { notify: { maxUs: 5 }, reads: { maxUs: 5 } } },
+  {
+    pieces: { LOOKS_PER_PIECE: 2, FOLLOWED_MAX: 3 },
+    budgets: { notify: { maxUs: 5 }, catchUp: { maxUs: 5 } },
+  },
   { pieces: {}, budgets: {} },
 ];
 const costs = vi.hoisted(() => ({ pace: {} }));

@@ -72,6 +72,16 @@ describe('a lane', () => {
     expect(bench.ratio('a new', 'a old')).toBeCloseTo(1, 1);
   });
 
+  it('gives the tasks of a principal equal time, however small their pieces are', () => {
+    const bench = new LaneBench();
+    for (let count = 0; count < 20; count += 1) bench.lane.add(bench.task(`a large ${count}`, 500));
+    bench.lane.add(bench.task('a small', 48), 'urgent');
+    bench.turns(1);
+    expect(bench.spentUs['a small']).toBe(480);
+    bench.turns(1_000);
+    expect(bench.ratio('a small', 'a large 0')).toBeCloseTo(0.96, 1);
+  });
+
   it('asks for no turn while all waiting principals are blocked, and continues when it is woken', () => {
     let isBlocked = true;
     const bench = new LaneBench({ isBlocked: () => isBlocked });

@@ -11,8 +11,7 @@ const KEYS = 30_000;
 
 /** A store with this number of keys, which are then deleted in one revision. */
 function filled(keys: number, keyBytes = 8): WatchBench {
-  // Watches that are behind get as little time as the others, so that one size of revision serves all tests.
-  const bench = new WatchBench({}, { reads: TURN.notify });
+  const bench = new WatchBench();
   for (let at = 0; at < keys; at += 500) {
     const some = Array.from({ length: Math.min(500, keys - at) }, (_, each) =>
       put(String(at + each).padStart(keyBytes, 'k'), ''),
