@@ -59,6 +59,11 @@ export const REFUSALS: readonly Refusal[] = [
         Math.max(count(question, 'success', 'failure'), count(question, 'compare')) > 128),
   },
   {
+    row: 'large values in a transaction',
+    message: /result is larger than/u,
+    applies: (question) => count(question, 'success', 'failure') >= 8,
+  },
+  {
     row: 'two changes of a key in a transaction',
     message: /duplicate key/u,
     applies: (question) =>
@@ -123,7 +128,15 @@ export function isLeftOut(
 }
 
 /** The methods that describe the server. Only their errors are compared. */
-const OWN_ANSWERS = isOf(rpcs.STATUS, rpcs.MEMBER_LIST, rpcs.HASH, rpcs.HASH_KV, rpcs.SNAPSHOT, rpcs.ALARM);
+const OWN_ANSWERS = isOf(
+  rpcs.STATUS,
+  rpcs.MEMBER_LIST,
+  rpcs.HASH,
+  rpcs.HASH_KV,
+  rpcs.SNAPSHOT,
+  rpcs.ALARM,
+  rpcs.HEALTH,
+);
 
 /** Removes from an answer what may differ between the servers. */
 export function withoutListed(question: Question, answer: Json): Json {
