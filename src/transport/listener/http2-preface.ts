@@ -24,7 +24,8 @@ export function sentAsHttp2(error: Error): Buffer | null {
 
 /**
  * Detaches the connection from Node's HTTP server, which frees its parser as if the connection had closed. Pushes the
- * bytes in `sent` back onto the socket, so that they can be read again.
+ * bytes in `sent` back onto the socket, so that they can be read again. Not for TLS sockets: it calls all listeners for
+ * `close`, and further data on such a socket would then end the process.
  */
 export function detach(socket: Socket, sent: Buffer): void {
   // Adding a `data` listener makes Node's HTTP parser stop reading directly from the socket.

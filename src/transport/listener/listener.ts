@@ -437,7 +437,8 @@ export class Listener {
   #notHttp(error: Error, socket: Duplex): void {
     // The connection closes after the response to its last request.
     if (this.#ending.has(socket) && isParseError(error) && !socket.readableEnded) return;
-    const sent = sentAsHttp2(error);
+    // Over TLS, HTTP/2 must be negotiated (RFC 9113, section 3.3). `detach` would also end the TLS layer.
+    const sent = this.#options.tls === undefined ? sentAsHttp2(error) : null;
     if (this.#options.onHttp2 !== undefined && sent !== null && socket instanceof Socket) {
       detach(socket, sent);
       socket.once('close', () => this.#http.free(socket));

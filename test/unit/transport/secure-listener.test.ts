@@ -3,7 +3,7 @@ import { connect as connectPlain } from 'node:net';
 import { connect } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 
 import type { FrameSocket } from '../../../src/transport/sockets/frame-socket.ts';
@@ -154,6 +154,17 @@ test('a client with credentials may send more small TLS records', async () => {
     await sendByteByByte(socket, PIECES_MAX.identifiedRecords / 2);
   }
   await until('the end', () => socket.closed);
+});
+
+test('HTTP/2 that was not negotiated in the TLS handshake is refused, however much data follows', async () => {
+  const onHttp2 = vi.fn();
+  await using port = await open(new ManualClock(), 4, () => null, { onRequest: vi.fn(), onHttp2 });
+  const socket = (await greeted(port, authority.keys('n2'))).on('error', () => {});
+  socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 400/u);
+  socket.write(new Uint8Array(1_024 * 1_024));
+  await until('the end', () => socket.closed);
+  expect(onHttp2).not.toHaveBeenCalled();
 });
 
 test('TLS sessions are not resumed, so a client must show its certificate each time', async () => {
