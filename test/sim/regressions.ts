@@ -253,4 +253,14 @@ export const REGRESSIONS: readonly Regression[] = [
     minutes: 0.5,
     found: 'a lying disk lost writes of a directory that was already replaced, and brought its snapshot back',
   },
+  {
+    seed: 1_673_673_609,
+    minutes: 3,
+    size: 3,
+    watches: 'never',
+    locks: 'never',
+    extras: 'often',
+    found:
+      'the checker gave a revision to the later of two increments by 0, although the earlier had created the key',
+  },
 ];

@@ -65,7 +65,7 @@ export function checkReplay(
     hasRoom: (_request, _state, { index, ordinal }) => !hadNoRoom(index, ordinal),
   };
   const { slots, leaseEnds, revision } = replayLog(log, reads, findings, { limits, isRecorded });
-  claimAcknowledged(acknowledged(history), slots, findings);
+  claimAcknowledged(history, acknowledged(history), slots, findings);
   claimUnknown(history, slots, new Finished(placedOf(slots, reads)), findings);
   checkRealTime(placedOf(slots, reads), findings);
   for (const read of reads) checkContract(read, findings);

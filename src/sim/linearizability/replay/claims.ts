@@ -18,6 +18,7 @@ export interface AckedWrite {
 
 /** Matches each acknowledged write with its request in the log. `acked` must be ordered by call time. */
 export function claimAcknowledged(
+  history: History,
   acked: readonly AckedWrite[],
   slots: readonly Slot[],
   findings: Findings,
@@ -30,6 +31,36 @@ export function claimAcknowledged(
   }
   const refuted = acked.filter((claim) => !claimChange(claim, changes) && !claimQuiet(claim, quiet));
   for (const claim of refuted) refute(claim, changes, quiet, findings);
+  for (const twin of [...quiet.values()].flat()) {
+    const change = changes.get(twin.reply.revision);
+    if (change !== undefined) yieldChange(change, twin, history, slots);
+  }
+}
+
+/**
+ * Two equal requests can get equal replies although only the first creates the revision: an increment by 0 creates a
+ * missing key. `twin` is the second, and is not matched yet. If the first can be a write with an unknown outcome that
+ * began earlier, the acknowledged write is matched with `twin` instead.
+ */
+function yieldChange(change: Slot, twin: Slot, history: History, slots: readonly Slot[]): void {
+  const { owner, operation } = change;
+  if (owner === null || !sameOperation(operation, twin.operation) || !agreeOnReply(change.reply, twin.reply))
+    return;
+  const writes = history.filter(
+    (each) =>
+      each.type === 'write' &&
+      each.outcome.type === 'unknown' &&
+      each.callMs < owner.callMs &&
+      sameOperation(each.operation, operation),
+  );
+  // `claimUnknown` gives the earliest of these writes to the requests before `change`.
+  const before = slots.filter(
+    (slot) =>
+      slot.owner === null && slot.position < change.position && sameOperation(slot.operation, operation),
+  );
+  if (writes.length <= before.length) return;
+  twin.owner = owner;
+  change.owner = null;
 }
 
 /** Matches an acknowledged write with the request that created its revision. Returns false if they differ. */
