@@ -225,7 +225,7 @@ export const REGRESSIONS: readonly Regression[] = [
     found:
       'a node whose idle log had failed ended with INTERNAL, not IO_FAILED, when it installed a snapshot',
   },
-  ...[388_086_360, 238_603_876].map(
+  ...[388_086_360, 238_603_876, 3_861_451_632].map(
     (seed): Regression => ({
       seed,
       minutes: 5,
@@ -245,7 +245,7 @@ export const REGRESSIONS: readonly Regression[] = [
         'stop',
         'damage',
       ],
-      found: 'the simulator damaged the slot of the watermark file that was the only trace of a lost batch',
+      found: 'two damages to one directory together lost batches without a trace in the watermark file',
     }),
   ),
   {

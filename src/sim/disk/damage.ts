@@ -129,9 +129,10 @@ function loseTail({ journal }: Device, count: number): boolean {
 /**
  * Removes the newest write batches from the log. It first removes the batches that the watermark file (the node's count
  * of durable batches) does not count yet; the node cannot detect their loss. It then removes `behind` more batches,
- * whose loss the node can detect.
+ * whose loss the node can detect. Does nothing if earlier damage has destroyed the log's own count of batches.
  */
 function loseBatches(device: Device, behind: number): boolean {
+  if (writesInLog(device.image) === null) return false;
   const count = unrecorded(device) + behind;
   const batches = batchesIn(device.journal);
   return batches.length >= count && loseTail(device, count);
